@@ -20,6 +20,8 @@ import type { RaftState } from "./state.ts";
 export interface CollectOptions {
   /** Nobody waits for the state: what is committed may go to it a little later, with what follows. */
   readonly patient: boolean;
+  /** Entries for followers that the quorum does not need may wait. If some do (`hasDeferred`), a turn without this is due soon. */
+  readonly thrifty?: boolean;
 }
 
 const impatient: CollectOptions = { patient: false };
@@ -28,10 +30,10 @@ const impatient: CollectOptions = { patient: false };
  * Gives every effect once. Call it after any number of steps, the more the fewer messages and writes: one
  * append, one read round, and as few AppendEntries a follower as its bounds allow.
  */
-export function collect(state: RaftState, { patient }: CollectOptions = impatient): Effects {
+export function collect(state: RaftState, { patient, thrifty = false }: CollectOptions = impatient): Effects {
   if (state.role === "leader") {
     beginReadRound(state);
-    sendDueAppends(state);
+    sendDueAppends(state, thrifty);
     leaveWhenDone(state);
   }
   continueBootScan(state);

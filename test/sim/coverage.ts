@@ -21,6 +21,7 @@ const sometimes = [
   "a log was compacted",
   "a state lagged behind its log",
   "entries were read back from disk",
+  "entries gathered for a spare",
   "a learner was promoted",
   "a member was removed",
   "a leader was removed",

@@ -13,7 +13,7 @@ import type { LogToRaft, RaftToLog } from "../../src/actors/protocol/raft-log.ts
 import type { RaftToStore, StoreToRaft } from "../../src/actors/protocol/raft-store.ts";
 import type { IngressToStore, StoreToIngress } from "../../src/actors/protocol/store-ingress.ts";
 import { mayWait } from "../../src/actors/raft/from-log.ts";
-import type { RaftActorEffects, RaftActorInput } from "../../src/actors/raft/input.ts";
+import { deferralMs, type RaftActorEffects, type RaftActorInput } from "../../src/actors/raft/input.ts";
 import { SnapshotTraffic } from "../../src/actors/raft/snapshot-traffic.ts";
 import { createRaftActor, type RaftActorState } from "../../src/actors/raft/state.ts";
 import { turn as turnRaft } from "../../src/actors/raft/turn.ts";
@@ -216,6 +216,10 @@ export class SimulatedProcess implements Life {
     this.#surroundings.carry(this, effects);
     this.#edges.toStore.send(effects.toStore);
     this.#edges.toIngress.send(effects.toIngress);
+    if (!effects.beginsDeferral) return;
+    this.#world.schedule.after(deferralMs * 1000, () => {
+      if (this.isAlive) this.raftMailbox.push({ kind: "deferralOver" });
+    });
   }
 
   #turnIngress(inputs: readonly IngressInput[]): void {

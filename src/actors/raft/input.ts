@@ -56,7 +56,12 @@ export type RaftActorInput =
   | { readonly kind: "addressed"; readonly advertised: AdvertisedAddresses }
   /** Hand leadership to the most up-to-date voter: this node is about to stop. */
   | { readonly kind: "handOver" }
+  /** See `RaftActorEffects.beginsDeferral`. */
+  | { readonly kind: "deferralOver" }
   | { readonly kind: "tick" };
+
+/** The longest that entries wait for a follower which the quorum does not need, in milliseconds. */
+export const deferralMs = 20;
 
 /** A message to a peer's core; `entries` are those of an AppendEntries, packed. */
 export interface ToPeer {
@@ -84,6 +89,8 @@ export interface RaftActorEffects {
   readonly notes: string[];
   /** Who there is to be connected with, when that has changed. */
   peers: Configuration | null;
+  /** Entries wait for a follower from now on: answered by `deferralOver` after `deferralMs`. */
+  beginsDeferral: boolean;
 }
 
 export function noEffects(): RaftActorEffects {
@@ -96,5 +103,6 @@ export function noEffects(): RaftActorEffects {
     sendSnapshots: [],
     notes: [],
     peers: null,
+    beginsDeferral: false,
   };
 }

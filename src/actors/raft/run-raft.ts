@@ -23,7 +23,7 @@ import { AlarmNews } from "./alarm-news.ts";
 import { ApplyLag } from "./apply-lag.ts";
 import { mayWait } from "./from-log.ts";
 import { HeartbeatGauge } from "./heartbeat-gauge.ts";
-import type { RaftActorEffects, RaftActorInput } from "./input.ts";
+import { deferralMs, type RaftActorEffects, type RaftActorInput } from "./input.ts";
 import { InquiryNews } from "./inquiry-news.ts";
 import { expectedIncarnation } from "./known-incarnation.ts";
 import { showOnBoard } from "./show-on-board.ts";
@@ -58,6 +58,7 @@ export class RaftRunner {
   readonly #inquiry: InquiryNews;
   #paused = false;
   #ticker: NodeJS.Timeout | undefined;
+  #deferral: NodeJS.Timeout | undefined;
 
   constructor(context: ActorContext<RaftConfig>, now: () => number) {
     const { config, supervisor, board } = context;
@@ -120,6 +121,7 @@ export class RaftRunner {
       });
     }
     clearInterval(this.#ticker);
+    clearTimeout(this.#deferral);
     this.#pump.stop();
     await this.#links.close();
     for (const edge of [this.#ingress, this.#log, this.#store]) edge.close();
@@ -209,6 +211,8 @@ export class RaftRunner {
       this.#applyLag.onHandedOn(startedCore(this.#state).log.emittedIndex, this.#now());
     }
     this.#ingress.send(effects.toIngress);
+    if (effects.beginsDeferral)
+      this.#deferral = setTimeout(() => this.#pump.push({ kind: "deferralOver" }), deferralMs);
     for (const text of effects.notes) this.#context.supervisor.log("debug", text);
     for (const { to, transfer, message, snapshot } of effects.sendSnapshots) {
       const readPart = this.#snapshots.reader(to, snapshot);

@@ -54,6 +54,8 @@ export interface RaftActorState {
   newestSnapshot: SnapshotMetadata | null;
   /** Proposals that were accepted, and of which ingress has not heard. */
   accepted: ProposalAccepted[];
+  /** Whether `deferralOver` is still to come. */
+  isDeferring: boolean;
   /** What ingress was told last. */
   shown: LeadershipChanged | null;
   /** The term in which this node leads, as the store was told; null when it does not. */
@@ -95,6 +97,7 @@ export function createRaftActor(config: RaftConfig): RaftActorState {
     handedOnConfiguration: emptyConfiguration,
     newestSnapshot: null,
     accepted: [],
+    isDeferring: false,
     shown: null,
     leadingTermShown: null,
     stampEnds: null,

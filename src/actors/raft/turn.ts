@@ -7,6 +7,7 @@
 import { unreachable } from "../../errors/assert.ts";
 import { collect } from "../../raft/collect.ts";
 import { speaksFor } from "../../raft/members/incarnation.ts";
+import { hasDeferred } from "../../raft/replication/replication.ts";
 import { step } from "../../raft/step.ts";
 import { applyEffects } from "./apply-effects.ts";
 import { onIngress } from "./from-ingress.ts";
@@ -37,9 +38,11 @@ export function turn(
   if (state.core !== null && applySteps !== state.applySteps) step(state.core, { kind: "applying" });
   state.applySteps = applySteps;
   let ticked = false;
+  let isDeferralOver = false;
   if (state.core !== null && state.config.options.voteHoldMs > 0) step(state.core, { kind: "clock", nowMs });
   for (const input of inputs) {
     if (input.kind === "tick") ticked = true;
+    else if (input.kind === "deferralOver") isDeferralOver = true;
     else if (input.kind !== "fromIngress") onInput(state, input, effects, nowMs);
   }
   for (const input of inputs) if (input.kind === "fromIngress") onIngress(state, input.message, effects, nowMs);
@@ -48,7 +51,10 @@ export function turn(
   else if (isHeard) confirmFreshness(state, nowMs, isHeard);
   if (state.core !== null) {
     // A tick hands everything on: whatever a commit that does not come has left behind waits no longer than that.
-    applyEffects(state, collect(state.core, { patient: !stateAwaited && !ticked }), effects);
+    const options = { patient: !stateAwaited && !ticked, thrifty: !isDeferralOver && !ticked };
+    applyEffects(state, collect(state.core, options), effects);
+    effects.beginsDeferral = !state.isDeferring && hasDeferred(state.core);
+    state.isDeferring = effects.beginsDeferral || (state.isDeferring && !isDeferralOver);
     showStatus(state, state.core, effects);
   }
   if (ticked || effects.toIngress.length > 0) tellAccepted(state, effects);
@@ -71,7 +77,7 @@ function isHeartbeat(input: RaftActorInput): boolean {
 
 function onInput(
   state: RaftActorState,
-  input: Exclude<RaftActorInput, { kind: "tick" | "fromIngress" }>,
+  input: Exclude<RaftActorInput, { kind: "tick" | "deferralOver" | "fromIngress" }>,
   effects: RaftActorEffects,
   nowMs: number,
 ): void {

@@ -16,6 +16,8 @@ import { makeDue, type Progress, wantsCommit } from "./progress.ts";
 const gapMsMax = 25;
 /** Where heartbeats are further apart, in milliseconds, the news of what is committed last would be late. */
 const heartbeatMsMax = 250;
+/** A member that has asked will probably ask again: this many appends are not deferred for it. */
+const promptAppends = 4;
 
 /** A leader's appends, by which it tells whether the next are near. */
 export interface AppendPace {
@@ -42,6 +44,7 @@ export function expectCommit(state: RaftState, memberId: NodeId, index: LogIndex
   const progress = state.progress.find(({ id }) => id === memberId);
   if (progress === undefined) return;
   progress.awaitedCommit = Math.max(progress.awaitedCommit, index);
+  progress.promptAppends = promptAppends;
   makeDue(progress, noticeDue(state, progress));
 }
 

@@ -23,7 +23,10 @@ export function advanceCommit(state: RaftState): boolean {
   if (index <= log.commitIndex || termAt(log, index) !== state.currentTerm) return false;
   log.commitIndex = index;
   const isEager = state.options.commitNotice === "eager";
-  for (const progress of state.progress) makeDue(progress, isEager ? "always" : noticeDue(state, progress));
+  for (const progress of state.progress) {
+    progress.isSpare = progress.matchIndex < index;
+    makeDue(progress, isEager ? "always" : noticeDue(state, progress));
+  }
   return true;
 }
 

@@ -29,6 +29,10 @@ export interface Progress {
   sentCommit: LogIndex;
   /** Somebody there waits until it hears that entries up to here are committed: it handed them on, or reads there. */
   awaitedCommit: LogIndex;
+  /** The last commit was reached without it (`thrift.ts`). */
+  isSpare: boolean;
+  /** How many more appends with entries go at once even to a spare, because it has had clients lately. */
+  promptAppends: number;
   /** In `snapshot`: the last included index of the one on its way; else 0. */
   pendingSnapshot: LogIndex;
   /**
@@ -72,6 +76,8 @@ export function createProgress(
     nextIndex,
     sentCommit: 0,
     awaitedCommit: 0,
+    isSpare: false,
+    promptAppends: 0,
     pendingSnapshot: 0,
     installing: false,
     recentActive: false,
@@ -158,6 +164,7 @@ export function noteSent(progress: Progress, entries: number, bytes: number): vo
   }
   if (entries > 0) {
     progress.nextIndex += entries;
+    progress.promptAppends = Math.max(0, progress.promptAppends - 1);
     addInflight(progress.inflights, progress.nextIndex - 1, bytes);
   }
   progress.paused = isFull(progress.inflights);

@@ -15,17 +15,23 @@ import { isFull } from "./inflights.ts";
 import { isPaused, noteSent, type Progress } from "./progress.ts";
 import { send } from "./send.ts";
 import { sendSnapshot } from "./send-snapshot.ts";
+import { mayDefer } from "./thrift.ts";
 
-/** Sends every follower what is due to it, as far as its window allows. */
-export function sendDueAppends(state: RaftState): void {
+/** Sends every follower what is due to it, as far as its window allows. If `thrifty`, entries for spares stay due. */
+export function sendDueAppends(state: RaftState, thrifty = false): void {
   for (const progress of state.progress) {
     const { due } = progress;
-    if (due === "no") continue;
+    if (due === "no" || (thrifty && progress.id !== state.id && mayDefer(state, progress))) continue;
     progress.due = "no";
     if (progress.id === state.id) continue;
     let sent = sendAppend(state, progress, due === "always");
     while (sent) sent = sendAppend(state, progress, false);
   }
+}
+
+/** After a turn: has it left entries for a later one? */
+export function hasDeferred({ progress }: RaftState): boolean {
+  return progress.some(({ due }) => due !== "no");
 }
 
 /** Sends entries that were read back from disk and still follow what the member has. */

@@ -43,6 +43,7 @@ export class SteppedRaft {
   /** A frame a turn that had something to say. */
   readonly toIngress: (readonly RaftToIngress[])[] = [];
   readonly sendSnapshots: SendSnapshot[] = [];
+  deferralsBegun = 0;
   /** As the board shows them. */
   appliedIndex = 0;
   stateAwaited = false;
@@ -101,6 +102,7 @@ export class SteppedRaft {
       if (effects.toIngress.length > 0) this.toIngress.push(effects.toIngress);
       this.toPeers.push(...effects.toPeers.map(({ message }) => message));
       this.sendSnapshots.push(...effects.sendSnapshots);
+      if (effects.beginsDeferral) this.deferralsBegun += 1;
       waiting = await this.#write(effects);
     }
   }

@@ -121,6 +121,7 @@ export class RaftWatch {
     const { coverage } = this.#world;
     if (effects.toLog.some(({ kind }) => kind === "compact")) coverage.sometimes("a log was compacted");
     if (effects.toIngress.some(({ kind }) => kind === "proposalRefused")) coverage.sometimes("a proposal was refused");
+    if (effects.beginsDeferral) coverage.sometimes("entries gathered for a spare");
     if (role === "leader" && leavingIndex > 0) coverage.sometimes("a leader was removed");
     if (before.transferee !== null && role !== "leader") coverage.sometimes("leadership was transferred");
   }

@@ -1,0 +1,25 @@
+/**
+ * @module
+ * Thrifty replication: while writes go on, only the followers that the quorum needs get each append at once.
+ *
+ * An append costs a follower a synced write and four wake-ups, however small it is. A follower that the last commit did not
+ * need is a spare: its entries gather, and go as one append when the owner ends the deferral. To Raft, that is a delayed
+ * message. If the spare then answers before another follower, the next commit needs it, and the other one is the spare.
+ */
+
+import { bytesBetween } from "../log/log-weight.ts";
+import type { RaftState } from "../state.ts";
+import { mayRide } from "./commit-notice.ts";
+import type { Progress } from "./progress.ts";
+
+/** Of entries that gather for one spare: a larger append would be no cheaper. */
+const deferredBytesMax = 128 * 1024;
+
+/** May what is due to the member wait for more? */
+export function mayDefer(state: RaftState, progress: Progress): boolean {
+  const { log, transferee } = state;
+  if (!progress.isSpare || progress.kind !== "replicate" || progress.promptAppends > 0) return false;
+  if (transferee !== null || !mayRide(state, progress)) return false;
+  if (progress.nextIndex > log.lastIndex || progress.nextIndex < log.tailFirst) return false;
+  return bytesBetween(log.weight, progress.nextIndex - 1, log.lastIndex) < deferredBytesMax;
+}

@@ -1,0 +1,88 @@
+import { expect } from "chai";
+import { beforeEach, describe, it } from "mocha";
+import { SteppedRaft, snapshotAt } from "../support/stepped-raft.ts";
+
+describe("a busy leader whose commits need only n2", () => {
+  let raft: SteppedRaft;
+  let proposalId = 0;
+
+  const envelope = (from: string) => ({ from, to: "n1", term: raft.core.currentTerm });
+  const answer = (from: string) =>
+    raft.hear({ kind: "appendEntriesMatched", ...envelope(from), matchIndex: raft.core.log.lastIndex });
+  const propose = (bytes = 2) =>
+    raft.turn({
+      kind: "fromIngress",
+      message: { kind: "propose", proposalId: ++proposalId, slab: new Uint8Array(bytes), ends: [bytes] },
+    });
+
+  async function commit(writes: number): Promise<void> {
+    for (let write = 0; write < writes; write += 1) {
+      await propose();
+      await answer("n2");
+    }
+  }
+
+  /** The appends with entries since the last call: to whom, and how many. */
+  function sent(): string {
+    const appends = raft.toPeers.splice(0).filter((message) => message.kind === "appendEntriesRequest");
+    return appends.flatMap(({ to, entries }) => (entries.length > 0 ? [`${to}:${entries.length}`] : [])).join(" ");
+  }
+
+  beforeEach(async () => {
+    raft = await SteppedRaft.start(snapshotAt(5));
+    await raft.elect();
+    await answer("n2");
+    await answer("n3");
+    await commit(4);
+    await answer("n3");
+    await raft.turn({ kind: "tick" });
+    sent();
+  });
+
+  it("sends n3 one append for each deferral", async () => {
+    for (const deferrals of [1, 2]) {
+      await commit(3);
+      expect(sent()).to.equal("n2:1 n2:1 n2:1");
+      await raft.turn({ kind: "deferralOver" });
+      expect(sent()).to.equal("n3:3");
+      expect(raft.deferralsBegun).to.equal(deferrals);
+    }
+  });
+
+  it("commits with n3 after one deferral when n2 falls silent, and waits for no other", async () => {
+    await propose();
+    await raft.turn({ kind: "deferralOver" });
+    expect(sent()).to.equal("n2:1 n3:1");
+    await answer("n3");
+    expect(raft.core.log.commitIndex).to.equal(raft.core.log.lastIndex);
+    await propose();
+    expect(sent()).to.equal("n3:1");
+  });
+
+  it("sends what has gathered at a tick, and defers nothing once writes are rare", async () => {
+    await commit(2);
+    await raft.turn({ kind: "tick" });
+    await commit(1);
+    expect(sent()).to.equal("n2:1 n2:1 n3:2 n2:1 n3:1");
+  });
+
+  it("sends at once when n3 has a read, and for some appends after it", async () => {
+    await commit(2);
+    sent();
+    await raft.hear({ kind: "readIndexRequest", ...envelope("n3"), readId: 1 });
+    expect(sent()).to.equal("n3:2");
+    await commit(4);
+    expect(sent()).to.equal("n2:1 n3:1 n2:1 n3:1 n2:1 n3:1 n2:1");
+  });
+
+  it("sends at once when n3 is to lead", async () => {
+    await commit(1);
+    await raft.turn({ kind: "fromIngress", message: { kind: "transferLeadership", transferee: "n3" } });
+    expect(sent()).to.equal("n2:1 n3:1");
+  });
+
+  it("sends large entries at once", async () => {
+    await propose(1024 * 1024);
+    expect(sent()).to.equal("n2:1 n3:1");
+  });
+});
