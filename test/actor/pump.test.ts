@@ -1,6 +1,7 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { Pump } from "../../src/actor/pump.ts";
+import { untilTrue } from "../support/until.ts";
 
 function turnsOf(inputsPerTurnMax: number, inputs: readonly number[], turnsWanted: number): Promise<number[][]> {
   return new Promise((resolve) => {
@@ -16,7 +17,40 @@ function turnsOf(inputsPerTurnMax: number, inputs: readonly number[], turnsWante
   });
 }
 
+/** A pump whose thread has slept since it was made. */
+async function wokenPump() {
+  const turns: (readonly string[])[] = [];
+  const pump = new Pump<string>((inputs) => turns.push(inputs), { inputsPerTurnMax: 10 });
+  const before = performance.nodeTiming.idleTime;
+  await untilTrue("an idle event loop", () => performance.nodeTiming.idleTime > before);
+  return { pump, turns };
+}
+
 describe("the pump", () => {
+  it("takes one prompt turn after a sleep, and gathers from then on", async () => {
+    const { pump, turns } = await wokenPump();
+    pump.push("a", "prompt");
+    pump.push("b", "prompt");
+    expect(turns).to.deep.equal([]);
+    await Promise.resolve();
+    pump.push("c", "prompt");
+    await Promise.resolve();
+    expect(turns).to.deep.equal([["a", "b"]]);
+    pump.push("d", "prompt");
+    await new Promise(setImmediate);
+    expect(turns.slice(1)).to.deep.equal([["c", "d"]]);
+  });
+
+  it("lets no prompt input take a tick along before the sockets are read", async () => {
+    const { pump, turns } = await wokenPump();
+    pump.push("tick");
+    pump.push("proposal", "prompt");
+    await Promise.resolve();
+    expect(turns).to.deep.equal([]);
+    await new Promise(setImmediate);
+    expect(turns).to.deep.equal([["tick", "proposal"]]);
+  });
+
   it("steps through all that came in one round together, in order", async () => {
     expect(await turnsOf(100, [1, 2, 3], 1)).to.deep.equal([[1, 2, 3]]);
   });
@@ -70,7 +104,7 @@ describe("the pump", () => {
       },
       { inputsPerTurnMax: 10 },
     );
-    pump.push("answer", true);
+    pump.push("answer", "patient");
     await new Promise((resolve) => setImmediate(resolve));
     expect(turns).to.deep.equal([]);
     const turned = new Promise<void>((resolve) => {

@@ -91,8 +91,8 @@ class IngressThread implements RunningActor, Backend {
     this.#http = new HttpServer(this, httpOptionsOf(config));
     this.#raft = context.edge<RaftToIngress, IngressToRaft>("raft");
     this.#store = context.edge<StoreToIngress, IngressToStore>("store");
-    this.#raft.onMessages((messages) => this.#pump.push({ kind: "raft", messages }));
-    this.#store.onMessages((messages) => this.#pump.push({ kind: "store", messages }));
+    this.#raft.onMessages((messages) => this.#pump.push({ kind: "raft", messages }, "prompt"));
+    this.#store.onMessages((messages) => this.#pump.push({ kind: "store", messages }, "prompt"));
   }
 
   async listen(): Promise<void> {
@@ -246,7 +246,8 @@ class IngressThread implements RunningActor, Backend {
   }
 
   submit(requestId: number, request: IngressRequest, deadlineMs: number): void {
-    this.#pump.push({ kind: "request", requestId, request, deadlineMs });
+    const isLoneWrite = request.kind === "write" && !this.#ingress.isWaiting;
+    this.#pump.push({ kind: "request", requestId, request, deadlineMs }, isLoneWrite ? "prompt" : "gathered");
   }
 
   cancel(requestId: number): void {

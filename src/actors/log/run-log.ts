@@ -77,7 +77,7 @@ class LogRunner {
     this.#actor = actor;
     this.#context.board.set("logBytes", actor.reportedBytes);
     this.#edge.onMessages((messages) => {
-      for (const message of messages) this.#pump.push({ kind: "received", message });
+      for (const message of messages) this.#pump.push({ kind: "received", message }, "prompt");
     });
     this.#carryOut(effects);
   }

@@ -151,10 +151,11 @@ export class RaftRunner {
 
   #hear(): void {
     this.#ingress.onMessages((messages) => {
-      for (const message of messages) this.#pump.push({ kind: "fromIngress", message });
+      for (const message of messages) this.#pump.push({ kind: "fromIngress", message }, "prompt");
     });
     this.#log.onMessages((messages) => {
-      for (const message of messages) this.#pump.push({ kind: "fromLog", message }, mayWait(this.#state, message));
+      for (const message of messages)
+        this.#pump.push({ kind: "fromLog", message }, mayWait(this.#state, message) ? "patient" : "prompt");
     });
     this.#store.onMessages((messages) => {
       for (const message of messages) {
@@ -174,8 +175,8 @@ export class RaftRunner {
       const { message, entries } = peerMessage;
       if (message.kind === "heartbeatRequest") this.#heartbeats.onHeard(this.#now());
       const { core } = this.#state;
-      const patient = core !== null && isRoutine(core, message);
-      this.#pump.push({ kind: "fromPeer", message, entries, incarnation, levelMax }, patient);
+      const urgency = core !== null && isRoutine(core, message) ? "patient" : "prompt";
+      this.#pump.push({ kind: "fromPeer", message, entries, incarnation, levelMax }, urgency);
     }
     if (this.#paused || this.#pump.waiting < mailboxMax) return;
     this.#paused = true;

@@ -98,7 +98,7 @@ class RunningStore implements RunningActor {
     };
     this.#turn([]);
     this.#raft.onMessages((messages) => {
-      for (const message of messages) this.#pump.push({ kind: "raft", message });
+      for (const message of messages) this.#pump.push({ kind: "raft", message }, "prompt");
     });
     this.#ingress.onMessages((messages) => {
       for (const message of messages) this.#pump.push({ kind: "ingress", message });
@@ -139,7 +139,7 @@ class RunningStore implements RunningActor {
       await this.#disk.write(batch.rows);
       this.#space.onWritten(this.#disk.writtenBytes);
       this.#context.board.record("applyBatch", (performance.now() - turnBeganMs) * 1000);
-      this.#pump.push({ kind: "written" });
+      this.#pump.push({ kind: "written" }, "prompt");
     } catch (cause) {
       this.#fail(cause);
     } finally {
