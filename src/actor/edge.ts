@@ -5,7 +5,7 @@
  */
 
 import type { MessagePort } from "node:worker_threads";
-import { decode, encode } from "../codec/codec.ts";
+import { decodePosted, encodePosted, type Posted } from "../codec/codec.ts";
 import type { Board, BoardCell } from "./board.ts";
 
 export class Edge<Received, Sent> {
@@ -25,16 +25,17 @@ export class Edge<Received, Sent> {
   /** Sends one frame; nothing when there is nothing to say. */
   send(messages: readonly Sent[]): void {
     if (messages.length === 0) return;
-    const frame = encode(messages);
+    const frame = encodePosted(messages);
     this.#board.add(this.#sent, 1);
-    this.#port.postMessage(frame, [frame.buffer]);
+    if (typeof frame === "string") this.#port.postMessage(frame);
+    else this.#port.postMessage(frame, [frame.buffer]);
   }
 
   /** Hears frames from now on. Byte strings in the messages are views of their frame. */
   onMessages(listener: (messages: readonly Received[], frameBytes: number) => void): void {
-    this.#port.on("message", (frame: Uint8Array) => {
+    this.#port.on("message", (frame: Posted) => {
       this.#board.add(this.#received, 1);
-      listener(decode(frame) as readonly Received[], frame.byteLength);
+      listener(decodePosted(frame) as readonly Received[], frame.length);
     });
   }
 

@@ -26,13 +26,30 @@ export function encode(value: unknown): Uint8Array<ArrayBuffer> {
 }
 
 /**
- * Encodes plain data into bytes that share a larger buffer with others: cheap, and never to be transferred.
+ * Encodes plain data into bytes that share a larger buffer with others: cheap, and never to be transferred. The first
+ * `prefixBytes` of them are not zeroed: the caller writes every one.
  */
-export function encodePooled(value: unknown): Uint8Array {
+export function encodePooled(value: unknown, prefixBytes = 0): Buffer<ArrayBuffer> {
   const shared = encoder.encode(value, resetBufferMode);
-  const own = Buffer.allocUnsafe(shared.byteLength);
-  own.set(shared);
+  const own = Buffer.allocUnsafe(prefixBytes + shared.byteLength);
+  own.set(shared, prefixBytes);
   return own;
+}
+
+/** Up to this size, a string is cheaper to make, post and collect than an ArrayBuffer. */
+const postedAsStringBytesMax = 2048;
+
+/** CBOR on its way to another thread: few bytes as a string of one character each, more in a buffer to be transferred. */
+export type Posted = string | Uint8Array<ArrayBuffer>;
+
+export function encodePosted(value: unknown): Posted {
+  const shared = encoder.encode(value, resetBufferMode);
+  return shared.byteLength <= postedAsStringBytesMax ? shared.toString("latin1") : new Uint8Array(shared);
+}
+
+/** As `decode`. Byte strings in the result may share a larger buffer with others. */
+export function decodePosted(posted: Posted): unknown {
+  return decode(typeof posted === "string" ? Buffer.from(posted, "latin1") : posted);
 }
 
 /**

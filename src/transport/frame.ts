@@ -5,7 +5,7 @@
  * A list without messages asks for a sign of life, and is answered by another.
  */
 
-import { encodeBehind } from "../codec/codec.ts";
+import { encodePooled } from "../codec/codec.ts";
 import { PeerProtocolError } from "./protocol-error.ts";
 
 export const lengthBytes = 4;
@@ -18,8 +18,8 @@ const messagesPerFrameMax = 1024;
 
 /** One frame with these messages in their wire form. Nothing bounds it here: see `encodeFrames`. */
 export function encodeFrame(wires: readonly unknown[]): Uint8Array<ArrayBuffer> {
-  const frame = encodeBehind(lengthBytes, wires);
-  new DataView(frame.buffer).setUint32(0, frame.byteLength - lengthBytes);
+  const frame = encodePooled(wires, lengthBytes);
+  frame.writeUInt32BE(frame.byteLength - lengthBytes);
   return frame;
 }
 
@@ -47,7 +47,7 @@ export function encodeFrames(wires: readonly unknown[], frameBytesMax: number): 
  */
 export class FrameReader {
   readonly #frameBytesMax: number;
-  readonly #header = new Uint8Array(lengthBytes);
+  readonly #header = Buffer.alloc(lengthBytes);
   #headerFilled = 0;
   /** Null between frames. */
   #body: Uint8Array | null = null;
@@ -102,7 +102,7 @@ export class FrameReader {
     this.#header.set(chunk.subarray(at, at + taken), this.#headerFilled);
     this.#headerFilled += taken;
     if (this.#headerFilled < lengthBytes) return taken;
-    this.#length = new DataView(this.#header.buffer).getUint32(0);
+    this.#length = this.#header.readUInt32BE();
     if (this.#length === 0) throw new PeerProtocolError("frameEmpty", "a frame of no bytes");
     if (this.#length > this.#frameBytesMax) throw tooLarge(this.#length, this.#frameBytesMax);
     return taken;

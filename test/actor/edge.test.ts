@@ -26,6 +26,21 @@ describe("an edge", () => {
     raft.close();
   });
 
+  it("carries every byte unchanged and in order, in small frames and in large ones", async () => {
+    const { raft, log } = edgePair();
+    const lengths = [0, 256, 100_000, ...Array.from({ length: 20 }, (_, more) => 2035 + more), 1];
+    const sent = lengths.map((length) => Uint8Array.from({ length }, (_, at) => at + length));
+    const seen: unknown[] = [];
+    await new Promise<void>((resolve) => {
+      log.onMessages((messages) => {
+        if (seen.push(...messages) === sent.length) resolve();
+      });
+      for (const bytes of sent) raft.send([bytes]);
+    });
+    raft.close();
+    expect(seen).to.deep.equal(sent);
+  });
+
   it("counts the frames that are sent, and those that the other side has taken", async () => {
     const { board, raft, log } = edgePair();
     raft.send([1]);
