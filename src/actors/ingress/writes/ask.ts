@@ -36,23 +36,25 @@ export function parseWriteAsk(
   refused: readonly string[] = unconditionalFields,
 ): WriteAsk {
   refuseFields(request.headers, refused);
-  return { ...parsePlainAsk(requests, request, query), name: parseWriteName(request) };
+  return parseAsk(requests, request, query, parseWriteName);
 }
 
 /** Of a request that begins a write session. Throws BAD_REQUEST. */
 export function parseOpeningAsk(requests: PendingRequests, { request }: Exchange, query: Query): WriteAsk {
   refuseFields(request.headers, unconditionalFields);
-  return { ...parsePlainAsk(requests, request, query), name: parseOpeningName(request) };
+  return parseAsk(requests, request, query, parseOpeningName);
 }
 
-function parsePlainAsk(
+function parseAsk(
   { options }: PendingRequests,
-  { headers }: HttpRequest,
+  request: HttpRequest,
   { text, parameters }: Query,
-): Omit<WriteAsk, "name"> {
+  parseName: (request: HttpRequest) => WriteName | undefined,
+): WriteAsk {
   return {
     redirect: parseFlag(parameters, "redirect"),
-    timeoutMs: parseTimeoutMs(headers, options.defaultTimeoutMs),
+    timeoutMs: parseTimeoutMs(request.headers, options.defaultTimeoutMs),
+    name: parseName(request),
     queryText: text,
   };
 }

@@ -65,9 +65,9 @@ export function batchOf(proposalId: number, writes: readonly PendingWrite[], byt
   return batch;
 }
 
-/** Their commands, one after the other. */
+/** Their commands, one after the other; `bytes` is the sum of their lengths. */
 export function slabOf(writes: readonly PendingWrite[], bytes: number): Uint8Array {
-  const slab = new Uint8Array(bytes);
+  const slab = Buffer.allocUnsafe(bytes);
   let start = 0;
   for (const { command } of writes) {
     slab.set(command, start);
