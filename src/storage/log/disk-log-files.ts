@@ -14,7 +14,9 @@ import { errorCode, makeDirectoryDurably, removeDurably, renameDurably, syncDire
 import type { LogFiles } from "./log-files.ts";
 
 /** Zeros are written and synced in pieces, so that a write of the log never waits for many of them. */
-const zerosPerWrite: Buffer = Buffer.alloc(1024 * 1024);
+const zerosPerSync = 1024 * 1024;
+/** Linux caches a file in pieces as large as the writes that made it, and a later small write works through its whole piece. */
+const zeros: Buffer = Buffer.alloc(64 * 1024);
 
 export class DiskLogFiles implements LogFiles {
   readonly place: string;
@@ -55,9 +57,10 @@ export class DiskLogFiles implements LogFiles {
     try {
       const file = await open(path, "w");
       try {
-        for (let position = 0; position < bytes; position += zerosPerWrite.byteLength) {
-          await file.writeFile(zerosPerWrite.subarray(0, bytes - position));
-          await file.datasync();
+        for (let position = 0; position < bytes; position += zeros.byteLength) {
+          await file.writeFile(zeros.subarray(0, bytes - position));
+          const end = position + zeros.byteLength;
+          if (end % zerosPerSync === 0 || end >= bytes) await file.datasync();
         }
       } finally {
         await file.close();

@@ -116,7 +116,7 @@ export function sealWrite(
   records: readonly Buffer[],
 ): { readonly bytes: Buffer; readonly offsets: readonly number[] } {
   const packed = facts === null ? null : encodePooled(packFacts(facts));
-  const write = Buffer.allocUnsafeSlow(writeBytesOf(packed?.byteLength ?? 0, records));
+  const write = Buffer.allocUnsafe(writeBytesOf(packed?.byteLength ?? 0, records));
   const offsets: number[] = [];
   let at = write.writeUInt32BE(packed?.byteLength ?? 0, writeHeadBytes);
   if (packed !== null) {
