@@ -12,7 +12,7 @@ import { takeAppend, takeMessages } from "./log/writes.ts";
 import { leaveWhenDone } from "./members/membership.ts";
 import { beginReadRound } from "./reads/read-index.ts";
 import { notePace } from "./replication/commit-notice.ts";
-import { sendDueAppends } from "./replication/replication.ts";
+import { replicatedIndex, sendDueAppends } from "./replication/replication.ts";
 import { continueInquiry } from "./set-back/inquiry.ts";
 import type { RaftState } from "./state.ts";
 
@@ -42,7 +42,7 @@ export function collect(state: RaftState, { patient, thrifty = false }: CollectO
   if (append !== null && append.entries.length > 0) notePace(state);
   const messages = takeMessages(state);
   const apply = takeApply(state, patient);
-  trimTail(state.log, state.options.tailBytesMax);
+  trimTail(state.log, state.options.tailBytesMax, replicatedIndex(state));
 
   const { outbox, configurationChanged } = state;
   const { installSnapshot, compactTo, remember } = outbox;

@@ -55,6 +55,7 @@ function toStore(state: RaftActorState, core: Effects, effects: RaftActorEffects
   const entries = state.packed.pack(core.apply);
   const configurations = configurationsAfter(state, core.apply);
   const started = startedCore(state);
+  state.packed.release(started.log.emittedIndex);
   const isHalfFull = started.applying.bytes > started.options.applyingBytesMax / 2;
   // Members change when they are applied, and more is handed on when there is room: neither may wait for a tick.
   const awaited = configurations.length > 0 || isHalfFull || hasMoreToApply(started);

@@ -56,6 +56,11 @@ export class PackedRuns {
     this.#remember({ first, lastIndex: last.index, lastTerm: last.term, bytes });
   }
 
+  /** The store has the entries up to `index`. It is the last that gets a run: a follower that lags gets other ones. */
+  release(index: LogIndex): void {
+    for (const { first, lastIndex } of this.#runs.values()) if (lastIndex <= index) this.#forget(first.index);
+  }
+
   #remember(run: PackedRun): void {
     this.#forget(run.first.index);
     this.#runs.set(run.first.index, run);

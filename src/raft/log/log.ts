@@ -41,6 +41,8 @@ const entryOverheadBytes = 32;
 const configurationBytes = 512;
 /** Dropped entries are given back in blocks, so that dropping a small one costs nothing. */
 const droppedBytesMax = 64 * 1024;
+/** Kept of a tail that nobody needs, for a member that turns out to lag. More would live long enough to cost full collections. */
+const unneededBytesMax = 128 * 1024;
 
 export function createLog(boot: RaftBoot): RaftLog {
   const { snapshot, logStart, lastIndex, appliedIndex } = boot;
@@ -164,10 +166,13 @@ export function bytesOf(entries: readonly Entry[]): number {
 
 /**
  * Keeps the tail within its bound. What is not durable must stay; what was not handed to the state machine
- * yet stays up to twice the bound, and is read back from disk beyond it.
+ * yet stays up to twice the bound, and is read back from disk beyond it. No peer needs the entries up to
+ * `replicatedIndex`: they go long before the bound.
  */
-export function trimTail(log: RaftLog, tailBytesMax: number): void {
+export function trimTail(log: RaftLog, tailBytesMax: number, replicatedIndex: LogIndex = 0): void {
   const handedOn = Math.min(log.emittedIndex, log.persistedIndex);
+  const unneeded = Math.min(handedOn, replicatedIndex);
+  while (log.tailBytes > unneededBytesMax && log.tailFirst <= unneeded) dropFirst(log);
   while (log.tailBytes > tailBytesMax) {
     const droppable = log.tailBytes > 2 * tailBytesMax ? log.persistedIndex : handedOn;
     if (log.tailFirst > droppable) break;

@@ -10,7 +10,7 @@ import { askEntries } from "../log/ask-entries.ts";
 import { bytesOf, sliceLog } from "../log/log.ts";
 import { termAt } from "../log/term-runs.ts";
 import type { RaftState } from "../state.ts";
-import type { Entry } from "../types.ts";
+import type { Entry, LogIndex } from "../types.ts";
 import { isFull } from "./inflights.ts";
 import { isPaused, noteSent, type Progress } from "./progress.ts";
 import { send } from "./send.ts";
@@ -32,6 +32,13 @@ export function sendDueAppends(state: RaftState, thrifty = false): void {
 /** After a turn: has it left entries for a later one? */
 export function hasDeferred({ progress }: RaftState): boolean {
   return progress.some(({ due }) => due !== "no");
+}
+
+/** Up to where this node has nothing to send to any member that answers. Of a follower, that is its whole log. */
+export function replicatedIndex({ progress, log }: RaftState): LogIndex {
+  let index = log.lastIndex;
+  for (const { recentActive, matchIndex } of progress) if (recentActive) index = Math.min(index, matchIndex);
+  return index;
 }
 
 /** Sends entries that were read back from disk and still follow what the member has. */

@@ -29,6 +29,15 @@ describe("packed runs", () => {
     expect(runs.pack(large)).to.equal(runs.pack(large));
   });
 
+  it("are released once the store has all their entries", () => {
+    const runs = new PackedRuns({ runsMax: 256, bytesMax: 1e6 });
+    const [whole, begun] = [[entryAt(1, 10)], [entryAt(2, 10), entryAt(3, 10)]];
+    const [ofWhole, ofBegun] = [runs.pack(whole), runs.pack(begun)];
+    runs.release(2);
+    expect(runs.pack(whole)).to.not.equal(ofWhole);
+    expect(runs.pack(begun)).to.equal(ofBegun);
+  });
+
   it("count a run that is packed anew in place of the old one", () => {
     const runs = new PackedRuns({ runsMax: 256, bytesMax: 2500 });
     const kept = [entryAt(1, 1000)];
