@@ -44,6 +44,12 @@ const forbidden: readonly Forbidden[] = [
     inProse: false,
     files: /^src\//,
   },
+  {
+    pattern: /\bimport\.meta\b/,
+    why: "a module's own URL at a depth where a bundle has another: see workers/bundle/module-url.ts",
+    inProse: false,
+    files: /^src\/[^/]+\/[^/]+\//,
+  },
 ];
 
 /** `file` is relative to the root of the repository, with `/`. */

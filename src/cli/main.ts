@@ -9,4 +9,21 @@
  */
 
 process.env["UV_THREADPOOL_SIZE"] ??= "16";
-void import("./command/program.ts").then((program) => program.run(process.argv.slice(2)));
+
+interface Program {
+  run(words: readonly string[]): Promise<void>;
+}
+
+/** From the one file that the build has made of it, unless the compiler has run since (as `threadEntry` has it). */
+async function loadProgram(): Promise<Program> {
+  const bundle = `${__dirname}/../../threads/main.cjs`;
+  const bundledMs = writtenMs(bundle);
+  const isCurrent = bundledMs !== undefined && bundledMs >= (writtenMs(`${__dirname}/tsconfig.tsbuildinfo`) ?? 0);
+  return isCurrent ? (require(bundle) as Program) : await import("./command/program.ts");
+}
+
+function writtenMs(path: string): number | undefined {
+  return process.getBuiltinModule("node:fs").statSync(path, { throwIfNoEntry: false })?.mtimeMs;
+}
+
+void loadProgram().then((program) => program.run(process.argv.slice(2)));

@@ -22,7 +22,7 @@ const extension = here?.endsWith(".ts") === true ? ".ts" : ".js";
  * starts from the modules: the main thread runs them, too, and both must be of one version.
  */
 export function threadEntry(name: ActorName | "job"): URL {
-  const bundle = fileAt(`../../threads/${name}.js`);
+  const bundle = fileAt(`../../threads/${name}.cjs`);
   const module = fileAt(`../../workers/${name}${extension}`);
   // The compiler writes it whenever anything that the threads import has changed. No package has it.
   const compiled = fileAt("../../workers/tsconfig.tsbuildinfo");

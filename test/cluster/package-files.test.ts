@@ -28,7 +28,7 @@ async function entryWith(seconds: Readonly<Record<string, number>>): Promise<str
 describe("what a thread starts from", () => {
   cleansUp();
 
-  const bundle = "threads/raft.js";
+  const bundle = "threads/raft.cjs";
   const module = "workers/raft.js";
   const compiled = "workers/tsconfig.tsbuildinfo";
 

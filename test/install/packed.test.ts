@@ -76,7 +76,7 @@ describe("the package", () => {
     const kinds = [
       ...code,
       ...["actor", "client", "cluster", "errors", "store-cache", "tls"].map((folder) => `dist/src/${folder}/*.d.ts`),
-      ...["dist/src/cli/*.json", "dist/threads/*.js"],
+      ...["dist/src/cli/*.json", "dist/threads/*.cjs"],
       ...["CHANGELOG.md", "LICENSE", "README.md", "docs/*.md", "package.json"],
     ];
     expect([...new Set(packed.map(kindOf))]).to.have.members(kinds);

@@ -3,8 +3,8 @@
  * The command line: which commands there are, and the exit code of each (0 success, 1 failure, 2 wrong usage).
  */
 
-import { readFileSync } from "node:fs";
 import { Argument, Command, CommanderError, Option } from "commander";
+import { packageVersion } from "../../cluster/package-files.ts";
 import { StartError } from "../../errors/balsa-error.ts";
 import { isError } from "../../errors/caught.ts";
 import { endIfHungUp } from "../../launch/stop-signal.ts";
@@ -47,8 +47,6 @@ Examples:
   source <(balsa completion bash)     (in ~/.bashrc)
   source <(balsa completion zsh)      (in ~/.zshrc, after compinit)
   balsa completion fish > ~/.config/fish/completions/balsa.fish`;
-
-const packageFile = new URL("../../../../package.json", import.meta.url);
 
 /** Runs one command and leaves its exit code in `process.exitCode`; a command that ends the process does it itself. */
 export async function run(typed: readonly string[]): Promise<void> {
@@ -93,7 +91,7 @@ function explain(cause: unknown): number {
 export function makeProgram(run: Run): Command {
   const program = new Command("balsa")
     .description("A replicated key-value store. See docs/http.md for the HTTP API.")
-    .version(readVersion(), "-V, --version", "print the version; also -v and version")
+    .version(packageVersion(), "-V, --version", "print the version; also -v and version")
     .exitOverride()
     .configureOutput({ outputError: (text, write) => write(text.replace(/^error: /, "balsa: ")) });
 
@@ -191,10 +189,4 @@ function addMemberCommands(program: Command, run: Run): void {
   add("promote <id>", "give a learner a vote once it has caught up");
   add("update <id>", "change the addresses of a member", addresses);
   add("replace <id>", "replace a lost data directory by a new one", [...addresses, incarnation, yesOption()]);
-}
-
-function readVersion(): string {
-  const parsed: unknown = JSON.parse(readFileSync(packageFile, "utf8"));
-  const named = typeof parsed === "object" && parsed !== null && "version" in parsed;
-  return named && typeof parsed.version === "string" ? parsed.version : "unknown";
 }

@@ -66,7 +66,7 @@ async function start(directory: string, historyBytesMax = 1e9): Promise<Harness>
     stateDirectory: join(directory, "state"),
     snapshotDirectory: join(directory, "snapshots"),
     logDirectory: join(directory, "log"),
-    jobEntry: new URL("../../../threads/job.js", import.meta.url).href,
+    jobEntry: new URL("../../../threads/job.cjs", import.meta.url).href,
     origin,
     historyBytesMax,
   };

@@ -10,7 +10,7 @@ import { cleansUp, cleanUp, metadataOf, temporaryDirectory } from "../state/supp
 import { packRows } from "./pack-rows.ts";
 
 for (const [name, open] of [
-  ["in the pool", () => new PoolJobs(new URL("../../../threads/job.js", import.meta.url).href)],
+  ["in the pool", () => new PoolJobs(new URL("../../../threads/job.cjs", import.meta.url).href)],
   ["on the calling thread", () => inlineJobs],
 ] as const)
   describe(`the jobs of snapshots ${name}`, () => {
