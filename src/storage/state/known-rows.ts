@@ -36,7 +36,7 @@ export const knownRowsDefaults: KnownRowsLimits = {
   filterBytesMax: 16 * 1024 * 1024,
   learnBytesMax: 1024 * 1024 * 1024,
   removedMin: 100_000,
-  recentBytes: 4 * 1024 * 1024,
+  recentBytes: 16 * 1024 * 1024,
 };
 
 export interface KnownRowsStorage extends RowReader {
