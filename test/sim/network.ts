@@ -155,6 +155,8 @@ export class Network {
     const world = this.#world;
     if (frame.isMovable && world.hits("drop")) {
       world.trace.note("lost", frame.from.id, "bytes", frame.bytes.byteLength);
+      const toMember = `${frame.from.id}>${frame.to.machine.nodeId}`;
+      world.dropped.set(toMember, (world.dropped.get(toMember) ?? 0) + 1);
       return;
     }
     const arrival = world.now + this.#delay(link.name);

@@ -19,6 +19,12 @@ const roughly = 4;
 const repeatsMax = 10;
 const repeatsUs = 100_000;
 
+interface Repeats {
+  readonly count: number;
+  /** Frames to that member that were dropped before the first of them. */
+  readonly dropped: number;
+}
+
 interface SentSnapshot {
   readonly term: number;
   readonly lastIncludedIndex: number;
@@ -33,7 +39,7 @@ export class LagWatch {
   readonly #sent = new Map<SimulatedProcess, Map<string, SentSnapshot>>();
 
   /** How often each leader has sent entries since then, by member and first index. */
-  readonly #appends = new Map<SimulatedProcess, { readonly sinceUs: number; readonly counts: Map<string, number> }>();
+  readonly #appends = new Map<SimulatedProcess, { readonly sinceUs: number; readonly counts: Map<string, Repeats> }>();
 
   constructor(world: World, ledger: Ledger) {
     this.#world = world;
@@ -46,19 +52,26 @@ export class LagWatch {
     this.#checkAppends(process, effects);
   }
 
-  /** What a member has, or does not take, is not sent again and again. */
+  /**
+   * What a member has, or does not take, is not sent again and again. A dropped frame allows two more: the leader
+   * probes, and then goes on, from what was acknowledged. That stands still while the member's state lags.
+   */
   #checkAppends(process: SimulatedProcess, { toPeers }: RaftActorEffects): void {
     const { now } = this.#world;
     const known = this.#appends.get(process);
     const { sinceUs, counts } =
-      known !== undefined && now - known.sinceUs < repeatsUs ? known : { sinceUs: now, counts: new Map() };
+      known !== undefined && now - known.sinceUs < repeatsUs
+        ? known
+        : { sinceUs: now, counts: new Map<string, Repeats>() };
     this.#appends.set(process, { sinceUs, counts });
     for (const { message } of toPeers) {
       if (message.kind !== "appendEntriesRequest" || message.entries.length === 0) continue;
       const from = `${message.to} the entries from ${message.prevLogIndex + 1} on`;
-      const count = (counts.get(from) ?? 0) + 1;
-      counts.set(from, count);
-      this.#world.check(count <= repeatsMax, "Members catch up with the log", () => {
+      const dropped = this.#world.dropped.get(`${process.id}>${message.to}`) ?? 0;
+      const before = counts.get(from) ?? { count: 0, dropped };
+      const count = before.count + 1;
+      counts.set(from, { count, dropped: before.dropped });
+      this.#world.check(count <= repeatsMax + 2 * (dropped - before.dropped), "Members catch up with the log", () => {
         return `${process.id} sends ${from} ${count} times in ${repeatsUs} µs`;
       });
     }
