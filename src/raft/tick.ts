@@ -13,6 +13,7 @@ import { beginReadRound, tickReads } from "./reads/read-index.ts";
 import { tickPace } from "./replication/commit-notice.ts";
 import { broadcastHeartbeat, hastenHeartbeat, isHeartbeatDue } from "./replication/heartbeat-request.ts";
 import { tickStall } from "./replication/stall.ts";
+import { forgetSpares } from "./replication/thrift.ts";
 import { becomeFollower, expectNewLeader } from "./role.ts";
 import { continueInquiry, tickInquiry } from "./set-back/inquiry.ts";
 import { tickWitness } from "./set-back/witness.ts";
@@ -30,6 +31,7 @@ export function onTick(state: RaftState): void {
 /** If it was the leader's connection, the leader is probably dead, and waiting longer than that helps nobody. */
 export function onPeerDisconnected(state: RaftState, peer: NodeId): void {
   hastenHeartbeat(state);
+  forgetSpares(state);
   // Its followers are bound by their word: who would ask them early is not answered.
   if (state.role !== "follower" || peer !== state.leaderId || state.lease !== null) return;
   if (state.configuration.voters.includes(state.id)) expectNewLeader(state);

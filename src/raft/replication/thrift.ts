@@ -15,6 +15,11 @@ import type { Progress } from "./progress.ts";
 /** Of entries that gather for one spare: a larger append would be no cheaper. */
 const deferredBytesMax = 128 * 1024;
 
+/** A follower may be gone: any other may be needed, for the next commit or as the next leader. */
+export function forgetSpares(state: RaftState): void {
+  for (const progress of state.progress) progress.isSpare = false;
+}
+
 /** May what is due to the member wait for more? */
 export function mayDefer(state: RaftState, progress: Progress): boolean {
   const { log, transferee } = state;

@@ -81,6 +81,12 @@ describe("a busy leader whose commits need only n2", () => {
     expect(sent()).to.equal("n2:1 n3:1");
   });
 
+  it("sends at once when the connection of n2 is reset", async () => {
+    await propose();
+    await raft.turn({ kind: "peerDisconnected", peer: "n2" });
+    expect(sent()).to.equal("n2:1 n3:1");
+  });
+
   it("sends large entries at once", async () => {
     await propose(1024 * 1024);
     expect(sent()).to.equal("n2:1 n3:1");
