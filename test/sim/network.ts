@@ -155,8 +155,6 @@ export class Network {
     const world = this.#world;
     if (frame.isMovable && world.hits("drop")) {
       world.trace.note("lost", frame.from.id, "bytes", frame.bytes.byteLength);
-      const toMember = `${frame.from.id}>${frame.to.machine.nodeId}`;
-      world.dropped.set(toMember, (world.dropped.get(toMember) ?? 0) + 1);
       return;
     }
     const arrival = world.now + this.#delay(link.name);
@@ -198,6 +196,11 @@ export class Network {
     if (!isMovable) this.#world.coverage.sometimes("a proposal that was handed on was sent twice");
   }
 
+  #noteRejection(toMember: string): void {
+    const { rejections } = this.#world;
+    rejections.set(toMember, (rejections.get(toMember) ?? 0) + 1);
+  }
+
   #deliver(link: Link, frame: Frame, target: SimulatedProcess): void {
     if (!target.isAlive || !canRead(frame.from, target) || !this.#isHeard(target, frame.from)) return;
     const wires = decodeUntrusted(frame.bytes, defaultLinkLimits.codec) as readonly unknown[];
@@ -208,6 +211,7 @@ export class Network {
       if (peerMessage.kind === "core") {
         const { message, entries } = peerMessage;
         this.#world.trace.note(message.kind, link.name, "term", message.term);
+        if (message.kind === "appendEntriesRejected") this.#noteRejection(`${target.id}>${from}`);
         const { core } = target.raft;
         const patient = core !== null && isRoutine(core, message);
         target.raftMailbox.push({ kind: "fromPeer", message, entries, incarnation, levelMax }, patient);

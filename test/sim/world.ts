@@ -35,8 +35,8 @@ export class World {
   isTouched = false;
   readonly #streams = new Map<string, Random>();
   #faults = 0;
-  /** Frames that the network has dropped, by `machine>member`. */
-  readonly dropped: Map<string, number> = new Map();
+  /** Rejected appends of which leaders have heard, by `machine>member`. */
+  readonly rejections: Map<string, number> = new Map();
   violation: Violation | null = null;
   readonly faultLines: { readonly number: number; readonly line: string }[] = [];
 

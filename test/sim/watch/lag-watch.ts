@@ -21,8 +21,8 @@ const repeatsUs = 100_000;
 
 interface Repeats {
   readonly count: number;
-  /** Frames to that member that were dropped before the first of them. */
-  readonly dropped: number;
+  /** By that member, before the first of them. */
+  readonly rejections: number;
 }
 
 interface SentSnapshot {
@@ -53,11 +53,13 @@ export class LagWatch {
   }
 
   /**
-   * What a member has, or does not take, is not sent again and again. A dropped frame allows two more: the leader
-   * probes, and then goes on, from what was acknowledged. That stands still while the member's state lags.
+   * What a member has, or does not take, is not sent again and again. Where the network drops or reorders single frames,
+   * each rejection allows two more: the leader probes, and then goes on, from what was acknowledged. That stands still while
+   * the member's state lags.
    */
   #checkAppends(process: SimulatedProcess, { toPeers }: RaftActorEffects): void {
-    const { now } = this.#world;
+    const { now, swarm } = this.#world;
+    const perRejection = swarm.faults.has("drop") || swarm.faults.has("reorder") ? 2 : 0;
     const known = this.#appends.get(process);
     const { sinceUs, counts } =
       known !== undefined && now - known.sinceUs < repeatsUs
@@ -67,13 +69,17 @@ export class LagWatch {
     for (const { message } of toPeers) {
       if (message.kind !== "appendEntriesRequest" || message.entries.length === 0) continue;
       const from = `${message.to} the entries from ${message.prevLogIndex + 1} on`;
-      const dropped = this.#world.dropped.get(`${process.id}>${message.to}`) ?? 0;
-      const before = counts.get(from) ?? { count: 0, dropped };
+      const rejections = this.#world.rejections.get(`${process.id}>${message.to}`) ?? 0;
+      const before = counts.get(from) ?? { count: 0, rejections };
       const count = before.count + 1;
-      counts.set(from, { count, dropped: before.dropped });
-      this.#world.check(count <= repeatsMax + 2 * (dropped - before.dropped), "Members catch up with the log", () => {
-        return `${process.id} sends ${from} ${count} times in ${repeatsUs} µs`;
-      });
+      counts.set(from, { count, rejections: before.rejections });
+      this.#world.check(
+        count <= repeatsMax + perRejection * (rejections - before.rejections),
+        "Members catch up with the log",
+        () => {
+          return `${process.id} sends ${from} ${count} times in ${repeatsUs} µs`;
+        },
+      );
     }
   }
 
