@@ -141,10 +141,10 @@ describe("side doors", () => {
     await untilTrue("a request held", () => held.length > 0);
     revokeToken(node, "mine");
     node.onMessage = (message) => {
-      if (message.kind === "readIndex") node.toIngress({ kind: "readGranted", readId: message.readId, readIndex: 0 });
+      if (message.kind === "readIndex") node.grantRead(message.readId);
       return message.kind === "readIndex";
     };
-    for (const readId of held) node.toIngress({ kind: "readGranted", readId, readIndex: 0 });
+    for (const readId of held) node.grantRead(readId);
     expect([(await reading).status, (await listing).status]).to.deep.equal([401, 401]);
   });
 
@@ -158,10 +158,10 @@ describe("side doors", () => {
     await untilTrue("a request held", () => held.length > 0);
     revokeToken(node, "admin");
     node.onMessage = (message) => {
-      if (message.kind === "readIndex") node.toIngress({ kind: "readGranted", readId: message.readId, readIndex: 0 });
+      if (message.kind === "readIndex") node.grantRead(message.readId);
       return message.kind === "readIndex";
     };
-    for (const readId of held) node.toIngress({ kind: "readGranted", readId, readIndex: 0 });
+    for (const readId of held) node.grantRead(readId);
     for (const reply of tried) expect(problemOf(await reply).code).to.equal("UNAUTHENTICATED");
     const asked = new Set(node.asked.map(({ kind }) => kind));
     expect(asked).not.to.include("proposeConfiguration").and.not.to.include("transferLeadership");

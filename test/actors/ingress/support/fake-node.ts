@@ -190,7 +190,7 @@ export class FakeNode {
         return this.changeMembers(message.change.steps);
       case "readIndex":
       case "leaseRead":
-        return this.toIngress({ kind: "readGranted", readId: message.readId, readIndex: this.#appliedIndex });
+        return this.grantRead(message.readId);
       case "transferLeadership":
         this.leaderId = message.transferee;
         this.term++;
@@ -205,6 +205,11 @@ export class FakeNode {
           }),
         });
     }
+  }
+
+  /** The read has to see all that is applied by now, of which ingress may not have heard yet. */
+  grantRead(readId: number): void {
+    this.toIngress({ kind: "readGranted", readId, readIndex: this.#appliedIndex });
   }
 
   acceptAndApply(message: Propose): void {
@@ -237,6 +242,9 @@ export class FakeNode {
   /** Applied by another node's doing. */
   applySetting(change: SettingChange): void {
     const { settings } = this.view.apply({ origin: 1, sequence: 1, operation: { kind: "setting", ...change } });
+    this.#appliedIndex++;
+    this.board.set("settingsIndex", this.#appliedIndex);
+    this.board.set("appliedIndex", this.#appliedIndex);
     this.toIngressFromStore(changedSettings(settings, this.#appliedIndex));
   }
 

@@ -117,7 +117,7 @@ describe("http: tokens", () => {
     await untilTrue("a request held", () => held.length > 0);
     giveToken(node, "new", { write: ["a/"] });
     node.onMessage = () => false;
-    for (const readId of held) node.toIngress({ kind: "readGranted", readId, readIndex: 0 });
+    for (const readId of held) node.grantRead(readId);
     expect((await writing).status).to.equal(204);
   });
 
