@@ -114,11 +114,18 @@ export class LagWatch {
     }
   }
 
+  /** No log is kept for a member that was removed, even if it is added again later. */
+  #forgetRemoved(process: SimulatedProcess, { progress }: RaftState): void {
+    const sent = this.#sent.get(process);
+    for (const member of sent?.keys() ?? []) if (!progress.some(({ id }) => id === member)) sent?.delete(member);
+  }
+
   /** Who has got a snapshot goes on with the log, as far as that is kept for it. */
   #checkSnapshots(process: SimulatedProcess, core: RaftState, { sendSnapshots }: RaftActorEffects): void {
     // Where room is scarce, nothing is kept.
     if (core.room !== "ample") this.#sent.delete(process);
     this.#forgetFailed(process, core);
+    this.#forgetRemoved(process, core);
     if (sendSnapshots.length === 0) return;
     const { currentTerm: term, options, progress } = core;
     const sent = this.#sent.get(process) ?? new Map<string, SentSnapshot>();

@@ -42,7 +42,7 @@ export class MatchWatch {
       const member = nameOf(progress);
       const before = known.get(member) ?? { matchIndex: 0, start: 0 };
       const isLess = matchIndex < before.matchIndex;
-      const machines = [...this.#machines.values()].filter(({ nodeId }) => nodeId === progress.id);
+      const machines = this.#machinesOf(progress);
       const start = isLess
         ? Math.max(...machines.map(({ witness }) => witness.record?.start.number ?? 0))
         : before.start;
@@ -59,5 +59,12 @@ export class MatchWatch {
     }
     if (known.size === core.progress.length) return;
     for (const member of known.keys()) if (!core.progress.some((one) => nameOf(one) === member)) known.delete(member);
+  }
+
+  /** Not those that a member has replaced under the same name: each counts its own starts. */
+  #machinesOf({ id, incarnation }: Progress): Machine[] {
+    return [...this.#machines.values()].filter(
+      ({ identity }) => identity.nodeId === id && (incarnation === "" || identity.incarnation === incarnation),
+    );
   }
 }
