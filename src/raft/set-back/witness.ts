@@ -75,9 +75,8 @@ export function isStartForgotten(known: Start | null, startsBefore: readonly Sta
   return !startsBefore.some(({ number, token }) => number === known.number && token === known.token);
 }
 
-/** What is known of that data directory; undefined when it is not the one that the configuration names. */
+/** What is remembered of that data directory, whether or not the configuration names it yet. */
 export function witnessedOf(state: RaftState, nodeId: NodeId, incarnation: string): Witnessed | undefined {
-  if (!isNamed(state, nodeId, incarnation)) return undefined;
   const known = state.witnessed.get(nodeId);
   return known?.incarnation === incarnation ? known : undefined;
 }
@@ -85,6 +84,8 @@ export function witnessedOf(state: RaftState, nodeId: NodeId, incarnation: strin
 /** That directory has held so much, durably. */
 export function learnReach(state: RaftState, nodeId: NodeId, incarnation: string, reach: Reach): void {
   if (nodeId === state.id || !isNamed(state, nodeId, incarnation)) return;
+  const other = state.witnessed.get(nodeId);
+  if (other !== undefined && other.incarnation !== incarnation && mayBeNamedLater(state, other)) return;
   const known = witnessedOf(state, nodeId, incarnation);
   if (known !== undefined && !isBehind(known.reach, reach)) return;
   state.witnessed.set(nodeId, { nodeId, incarnation, start: known?.start ?? null, reach });
@@ -109,7 +110,8 @@ export function onWitnessNotice(state: RaftState, { term, reaches }: WitnessNoti
 /** Has what this node remembers written down; gives the number by which `remembered` answers. */
 export function remember(state: RaftState, isForgiven: boolean = false): number {
   const { members } = state.configuration;
-  for (const nodeId of state.witnessed.keys()) if (members[nodeId] === undefined) state.witnessed.delete(nodeId);
+  for (const [nodeId, known] of state.witnessed)
+    if (members[nodeId] === undefined && !mayBeNamedLater(state, known)) state.witnessed.delete(nodeId);
   state.isWitnessChanged = false;
   state.lastRecordId += 1;
   const { start, startsBefore, floor, committedChange, witnessed, inquiry } = state;
@@ -132,7 +134,19 @@ function tellReaches(state: RaftState): void {
   for (const { id: to } of progress) if (to !== id) send(state, { kind: "witnessNotice", from: id, to, term, reaches });
 }
 
-/** Only of the directory that the configuration names is anything remembered: one a member. */
+/** Only of the directory that the configuration names is anything learned: one a member. */
 function isNamed({ configuration }: RaftState, nodeId: NodeId, incarnation: string): boolean {
   return incarnation !== "" && incarnationOf(configuration, nodeId) === incarnation;
+}
+
+/**
+ * The state is not synced, and what is remembered is. So after a power cut, the configuration may be older than the memory,
+ * until the log or a snapshot has been applied again.
+ */
+function mayBeNamedLater({ bootScan, installing, log }: RaftState, { nodeId, incarnation }: Witnessed): boolean {
+  if (bootScan !== null || installing !== null) return true;
+  const steps = log.changes.flatMap(({ index, change }) => (index > log.appliedIndex ? change.steps : []));
+  return steps.some(
+    (step) => step.kind !== "remove" && step.nodeId === nodeId && step.member.incarnation === incarnation,
+  );
 }
