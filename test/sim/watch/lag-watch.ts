@@ -35,6 +35,8 @@ export class LagWatch {
   readonly #ledger: Ledger;
   /** Where the log of each process ended at first: its state may have been set back further than others allow. */
   readonly #begunWith = new Map<SimulatedProcess, number>();
+  /** Bytes that each process held and could not apply yet, when it was last within its bound. */
+  readonly #uncommitted = new Map<SimulatedProcess, number>();
   /** The last one that each leader sent to each member. */
   readonly #sent = new Map<SimulatedProcess, Map<string, SentSnapshot>>();
 
@@ -84,8 +86,8 @@ export class LagWatch {
   }
 
   /**
-   * Of a follower: more than the bound comes only with what was on its way. Entries of earlier terms do not count. All of
-   * them are committed at once, with the first of the present one.
+   * Of a follower: more than the bound comes only with what was on its way, or in its log and not committed yet. Entries of
+   * earlier terms do not count. All of them are committed at once, with the first of the present one.
    */
   #checkUnapplied(process: SimulatedProcess, { currentTerm, log, options }: RaftState): void {
     const begunWith = this.#begunWith.get(process) ?? log.lastIndex;
@@ -96,7 +98,9 @@ export class LagWatch {
     const unapplied = bytesBetween(log.weight, from, appliableIndex(log));
     const windowBytes = (options.inflightMessagesMax + 1) * (options.appendBytesMax + this.#ledger.largestEntryBytes);
     if (unapplied > options.unappliedBytesMax) this.#world.coverage.sometimes("a state lagged behind its log");
-    this.#world.check(unapplied <= options.unappliedBytesMax + 2 * windowBytes, "Bounds are kept", () => {
+    else this.#uncommitted.set(process, bytesBetween(log.weight, Math.max(from, appliableIndex(log)), log.lastIndex));
+    const underWay = 2 * windowBytes + (this.#uncommitted.get(process) ?? 0);
+    this.#world.check(unapplied <= options.unappliedBytesMax + underWay, "Bounds are kept", () => {
       return `${process.id} has ${Math.round(unapplied)} committed bytes that its state lacks`;
     });
   }
