@@ -5,9 +5,9 @@
  *
  * The state's writes are not synced. After a power loss, LevelDB can open without error and miss writes from the middle. Each
  * batch writes a row with its own number, and deletes the one 262 144 before. So a missing batch leaves a hole among the
- * numbers. (Unsynced are at most two memtables of 16 MiB. The smallest batch,
- * which changes nothing, takes 130 bytes there: 100 of rows, and 10 a row for LevelDB's lengths and tag. So two
- * memtables hold 258 111 batches at most. A test repeats this sum.)
+ * numbers. (Unsynced are at most two memtables, of up to 16 MiB each in any release. The smallest batch, which changes
+ * nothing, takes 130 bytes there: 100 of rows, and 10 a row for LevelDB's lengths and tag. So two memtables hold 258 111
+ * batches at most. A test repeats this sum.)
  */
 
 import { allocate } from "./arena.ts";

@@ -21,7 +21,9 @@ export const stateDatabaseOptions: StateDatabaseOptions = {
   keyEncoding: "view",
   valueEncoding: "view",
   multithreading: true,
-  writeBufferSize: 16 * 1024 * 1024,
+  // A full buffer is synced as one table, and the syncs of the log wait behind it. The numbered rows have to cover two
+  // buffers (src/kv/meta.ts).
+  writeBufferSize: 8 * 1024 * 1024,
   cacheSize: 16 * 1024 * 1024,
   compression: false,
   // Compaction writes each block by a system call of its own; a cold read fetches one.

@@ -4,9 +4,7 @@
  *
  * Rows go through a chained batch: 1.5 µs of the thread a row, where `batch(array)` takes 5 to 7. But a chained batch
  * keeps a copy of its rows until the garbage collector finds it, which sees a small object and is in no hurry. So large
- * rows go through an array, whose copy is freed as soon as it is written. Write buffers of 16, 32
- * and 64 MiB are equally fast. So it is the smallest, which costs least memory, and which the numbered rows surely cover
- * (src/kv/meta.ts).
+ * rows go through an array, whose copy is freed as soon as it is written.
  */
 
 import { setImmediate } from "node:timers/promises";

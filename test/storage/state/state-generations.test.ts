@@ -257,7 +257,7 @@ describe("the numbered rows", () => {
     const { rows } = finished(steps);
     // A memtable holds beside key and value their lengths (a byte each, at least) and a tag of 8 bytes.
     const bytes = [...rows].reduce((sum, row) => sum + row.key.byteLength + (row.value?.byteLength ?? 0) + 10, 0);
-    expect(bytes * batchRowsKept).to.be.above(2 * stateDatabaseOptions.writeBufferSize);
+    expect(bytes * batchRowsKept).to.be.above(2 * Math.max(stateDatabaseOptions.writeBufferSize, 16 * 1024 * 1024));
   });
 });
 
