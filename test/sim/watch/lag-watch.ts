@@ -107,13 +107,14 @@ export class LagWatch {
 
   /**
    * A member may crash with a snapshot installed and not acknowledged. Its leader takes the transfer for a failed one then, and
-   * cannot know for whom to keep the log.
+   * cannot know for whom to keep the log. Nor can it if it counts a member anew, and an old answer of that one is replayed.
    */
   #forgetFailed(process: SimulatedProcess, { progress }: RaftState): void {
     const sent = this.#sent.get(process);
     for (const { id, kind, installing, matchIndex, nextIndex } of sent === undefined ? [] : progress) {
       const lastIncludedIndex = sent?.get(id)?.lastIncludedIndex ?? 0;
-      const isBegunAnew = kind === "probe" && !installing && nextIndex === matchIndex + 1;
+      const mayHearOld = matchIndex === 0 && this.#world.swarm.faults.has("replay");
+      const isBegunAnew = kind === "probe" && !installing && (nextIndex === matchIndex + 1 || mayHearOld);
       if (isBegunAnew && matchIndex < lastIncludedIndex) sent?.delete(id);
     }
   }
