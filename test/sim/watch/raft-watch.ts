@@ -9,6 +9,7 @@ import { entryBytes, type RaftLog } from "../../../src/raft/log/log.ts";
 import { lastTermOf, termAt } from "../../../src/raft/log/term-runs.ts";
 import { isJoint } from "../../../src/raft/members/configuration.ts";
 import type { Message } from "../../../src/raft/message.ts";
+import { isVoteBound } from "../../../src/raft/reads/lease.ts";
 import { inflightMessages } from "../../../src/raft/replication/inflights.ts";
 import type { RaftState } from "../../../src/raft/state.ts";
 import type { Configuration, EntryId } from "../../../src/raft/types.ts";
@@ -52,10 +53,12 @@ export class RaftWatch {
 
   before({ id, raft: { core } }: SimulatedProcess, inputs: readonly RaftActorInput[]): void {
     this.#leaderTermHeard = 0;
+    const isBound = core !== null && isVoteBound(core);
     for (const input of inputs) {
       if (input.kind !== "fromPeer") continue;
       const { kind, from, term } = input.message;
-      if (kind === "requestVoteRequest") this.#asked.add(`${id}/${from}/${term}`);
+      const isDisregarded = kind === "requestVoteRequest" && isBound && !input.message.leadershipTransfer;
+      if (kind === "requestVoteRequest" && !isDisregarded) this.#asked.add(`${id}/${from}/${term}`);
       else if (leadersKinds.includes(kind)) this.#leaderTermHeard = Math.max(this.#leaderTermHeard, term);
     }
     if (core === null) {
