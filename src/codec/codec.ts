@@ -31,7 +31,7 @@ export function encode(value: unknown): Uint8Array<ArrayBuffer> {
  */
 export function encodePooled(value: unknown, prefixBytes = 0): Buffer<ArrayBuffer> {
   const shared = encoder.encode(value, resetBufferMode);
-  const own = Buffer.allocUnsafe(prefixBytes + shared.byteLength);
+  const own = Buffer.allocUnsafe(prefixBytes + shared.length);
   own.set(shared, prefixBytes);
   return own;
 }
@@ -44,7 +44,7 @@ export type Posted = string | Uint8Array<ArrayBuffer>;
 
 export function encodePosted(value: unknown): Posted {
   const shared = encoder.encode(value, resetBufferMode);
-  return shared.byteLength <= postedAsStringBytesMax ? shared.toString("latin1") : new Uint8Array(shared);
+  return shared.length <= postedAsStringBytesMax ? shared.toString("latin1") : new Uint8Array(shared);
 }
 
 /** As `decode`. Byte strings in the result may share a larger buffer with others. */
@@ -57,7 +57,7 @@ export function decodePosted(posted: Posted): unknown {
  */
 export function encodeBehind(prefixBytes: number, value: unknown): Uint8Array<ArrayBuffer> {
   const shared = encoder.encode(value, resetBufferMode);
-  const own = new Uint8Array(prefixBytes + shared.byteLength);
+  const own = new Uint8Array(prefixBytes + shared.length);
   own.set(shared, prefixBytes);
   return own;
 }
@@ -90,5 +90,5 @@ export function decodeUntrusted(bytes: Uint8Array, limits: CodecLimits): unknown
 
 /** The same bytes, no `Buffer`: byte strings decoded from them, by cbor-x and by `subarray`, are of the class of their source. */
 export function asPlain(bytes: Uint8Array): Uint8Array {
-  return Buffer.isBuffer(bytes) ? new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength) : bytes;
+  return Buffer.isBuffer(bytes) ? new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length) : bytes;
 }

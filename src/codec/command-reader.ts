@@ -55,7 +55,7 @@ export class CommandReader extends CborReader {
 
   key(): Uint8Array {
     const key = this.content();
-    if (key.byteLength === 0) throw new CommandFormatError("its key is empty");
+    if (key.length === 0) throw new CommandFormatError("its key is empty");
     return key;
   }
 

@@ -231,14 +231,14 @@ function readNamed(
 function readIdempotency(items: CommandReader, isNumbered: boolean): Idempotency {
   const key = isNumbered ? readSessionId(items) : items.key();
   const requestHash = items.content();
-  if (key.byteLength > idempotencyKeyBytesMax || requestHash.byteLength !== requestHashBytes)
+  if (key.length > idempotencyKeyBytesMax || requestHash.length !== requestHashBytes)
     throw new CommandFormatError("its idempotency key or hash has a length that neither has");
   return isNumbered ? { key, requestHash, place: readPlace(items) } : { key, requestHash };
 }
 
 function readSessionId(items: CommandReader): Uint8Array {
   const sessionId = items.content();
-  if (sessionId.byteLength !== sessionIdBytes) throw new CommandFormatError("its session has an id that none has");
+  if (sessionId.length !== sessionIdBytes) throw new CommandFormatError("its session has an id that none has");
   return sessionId;
 }
 

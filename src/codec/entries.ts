@@ -60,7 +60,7 @@ export function encodePackedBehind(prefixBytes: number, entries: readonly Packed
   let bytes = prefixBytes + headBytes(entries.length);
   for (const [term, time, type, payload] of entries) {
     bytes += 1 + wholeBytes(term) + wholeBytes(time) + wholeBytes(type);
-    bytes += headBytes(payload.byteLength) + payload.byteLength;
+    bytes += headBytes(payload.length) + payload.length;
   }
   const writer = new CborWriter(bytes);
   writer.skip(prefixBytes);
@@ -78,7 +78,7 @@ export function encodePackedBehind(prefixBytes: number, entries: readonly Packed
 /** Entries packed by this process; for bytes of a peer or a disk see `entriesFromPeer`. Payloads are views of `bytes`. */
 export function decodePacked(bytes: Uint8Array): readonly PackedEntry[] {
   const entries: PackedEntry[] = [];
-  if (bytes.byteLength === 0) return entries;
+  if (bytes.length === 0) return entries;
   const reader = new CborReader(bytes);
   for (let left = reader.readArrayLength(); left > 0; left -= 1) {
     reader.readArrayLength();
@@ -106,7 +106,7 @@ export const defaultEntryLimits: EntryLimits = { entriesMax: 65_536 };
  * Throws `CodecError`. Empty bytes are no entries.
  */
 export function entriesFromPeer(bytes: Uint8Array, firstIndex: LogIndex, limits: EntryLimits): Entry[] {
-  if (bytes.byteLength === 0) return [];
+  if (bytes.length === 0) return [];
   const reader = new CborReader(bytes);
   const count = reader.readArrayLength();
   if (count === 0) throw new CodecError("an empty run is empty bytes", 0);
@@ -136,7 +136,7 @@ function entryFromPeer(reader: CborReader, index: LogIndex): Entry {
     case entryTypes.command:
       return { kind: "command", term, index, time, command: payload };
     case entryTypes.noop:
-      if (payload.byteLength > 0) throw new CodecError("a noop with a payload", start);
+      if (payload.length > 0) throw new CodecError("a noop with a payload", start);
       return { kind: "noop", term, index, time };
     case entryTypes.configuration: {
       const change = parseConfigurationChange(decodeUntrusted(payload, defaultCodecLimits));

@@ -28,7 +28,7 @@ export function readSettingChange(items: CommandReader): SettingChange {
   const value = items.contentOrNull();
   const expectedCode = items.whole();
   const expected = expectedCodes[expectedCode] ?? expectedCode - expectedCodes.length;
-  if (space === undefined || (value?.byteLength ?? 0) > settingValueBytesMax)
+  if (space === undefined || (value?.length ?? 0) > settingValueBytesMax)
     throw new CommandFormatError("its setting is none");
   return { space, name, value, expected };
 }
@@ -36,6 +36,6 @@ export function readSettingChange(items: CommandReader): SettingChange {
 /** Throws a `CommandFormatError` for what no setting can be called. */
 export function readSettingName(items: CommandReader): Uint8Array {
   const name = items.key();
-  if (name.byteLength > settingNameBytesMax) throw new CommandFormatError("a setting has a name that none has");
+  if (name.length > settingNameBytesMax) throw new CommandFormatError("a setting has a name that none has");
   return name;
 }

@@ -237,7 +237,7 @@ function leaseRefusal({ batch, limits }: Execution, puts: readonly LeasedPut[]):
     const present = batch.present(key);
     const isAttached = present?.leaseId === leaseId;
     if (!isAttached) sum.keys++;
-    sum.bytes += isAttached ? value.byteLength - present.value.byteLength : leaseBytesOf(key, value.byteLength);
+    sum.bytes += isAttached ? value.length - present.value.length : leaseBytesOf(key, value.length);
     if (sum.keys > limits.leaseKeysMax || sum.bytes > limits.leaseBytesMax) return { kind: "leaseFull", leaseId };
   }
   return null;

@@ -63,7 +63,7 @@ const chunkHeaderBytes = 29;
 const changeHeaderBytes = 12;
 
 export function changeBytes(change: Change): number {
-  return changeHeaderBytes + change.key.byteLength + change.after.byteLength + (change.before?.byteLength ?? 0);
+  return changeHeaderBytes + change.key.length + change.after.length + (change.before?.length ?? 0);
 }
 
 export interface ChunkRow {
@@ -83,17 +83,17 @@ export function encodeChunk(first: ChangePosition, changes: readonly Change[], t
   if (last !== undefined) putWhole(value, 21, modRevisionOfRow(last.after));
   let offset = chunkHeaderBytes;
   for (const { key, after, before } of changes) {
-    putUint32(value, offset, key.byteLength);
-    putUint32(value, offset + 4, after.byteLength);
-    putUint32(value, offset + 8, before?.byteLength ?? 0);
+    putUint32(value, offset, key.length);
+    putUint32(value, offset + 4, after.length);
+    putUint32(value, offset + 8, before?.length ?? 0);
     offset += changeHeaderBytes;
     value.set(key, offset);
-    offset += key.byteLength;
+    offset += key.length;
     value.set(after, offset);
-    offset += after.byteLength;
+    offset += after.length;
     if (before === null) continue;
     value.set(before, offset);
-    offset += before.byteLength;
+    offset += before.length;
   }
   const rowKey = historyKey(first);
   putUint32(value, 0, crc32(value.subarray(4), crc32(rowKey)));
@@ -110,7 +110,7 @@ export function decodeChunk(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): 
 
 /** Throws `RecordFormatError` unless the chunk as a whole is what was written. */
 export function verifyChunk(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): void {
-  if (row.byteLength < chunkHeaderBytes || uint32At(row, 0) !== crc32(row.subarray(4), crc32(rowKey)))
+  if (row.length < chunkHeaderBytes || uint32At(row, 0) !== crc32(row.subarray(4), crc32(rowKey)))
     throw new RecordFormatError("the checksum of a chunk of history is wrong");
   if (row[4] !== formatVersion) throw new RecordFormatError(`a chunk of format ${row[4] ?? 0}`);
 }
@@ -132,7 +132,7 @@ export function* changesOfChunk(rowKey: Uint8Array, row: Uint8Array): Generator<
     yield { revision, ordinal, key, after, before: end === afterEnd ? null : row.subarray(afterEnd, end) };
     offset = end;
   }
-  if (offset !== row.byteLength) throw new RecordFormatError("a chunk of history has bytes left over");
+  if (offset !== row.length) throw new RecordFormatError("a chunk of history has bytes left over");
 }
 
 /** Throws `RecordFormatError` when a record does not verify. */

@@ -64,7 +64,7 @@ export function afterRevision(revision: number): ChangePosition {
 }
 
 export function currentKey(key: Uint8Array): Uint8Array {
-  const row = allocate(1 + key.byteLength);
+  const row = allocate(1 + key.length);
   row[0] = rowPrefixes.current;
   row.set(key, 1);
   return row;
@@ -112,7 +112,7 @@ export function numberOfKey(row: Uint8Array): number {
 }
 
 export function sessionKey(idempotencyKey: Uint8Array): Uint8Array {
-  const row = allocate(1 + idempotencyKey.byteLength);
+  const row = allocate(1 + idempotencyKey.length);
   row[0] = rowPrefixes.session;
   row.set(idempotencyKey, 1);
   return row;
@@ -123,17 +123,17 @@ export function writeSessionQueueKey(number: number): Uint8Array {
 }
 
 export function writeSessionKey(sessionId: Uint8Array): Uint8Array {
-  const row = allocate(1 + sessionId.byteLength);
+  const row = allocate(1 + sessionId.length);
   row[0] = rowPrefixes.writeSession;
   row.set(sessionId, 1);
   return row;
 }
 
 export function writeOutcomeKey(sessionId: Uint8Array, number: number): Uint8Array {
-  const row = allocate(9 + sessionId.byteLength);
+  const row = allocate(9 + sessionId.length);
   row[0] = rowPrefixes.writeOutcome;
   row.set(sessionId, 1);
-  writeWhole(viewOf(row), 1 + sessionId.byteLength, number);
+  writeWhole(viewOf(row), 1 + sessionId.length, number);
   return row;
 }
 
@@ -145,7 +145,7 @@ export function settingNamesKey(space: SettingSpace): Uint8Array {
 }
 
 export function settingKey({ space, name }: SettingId): Uint8Array {
-  const row = allocate(2 + name.byteLength);
+  const row = allocate(2 + name.length);
   row[0] = rowPrefixes.setting;
   row[1] = settingSpaceCodes[space];
   row.set(name, 2);
@@ -167,7 +167,7 @@ export function dueOfKey(row: Uint8Array): { readonly time: number; readonly lea
 
 /** `key` may be empty: below the first key of the lease. */
 export function attachmentKey(leaseId: number, key: Uint8Array): Uint8Array {
-  const row = allocate(9 + key.byteLength);
+  const row = allocate(9 + key.length);
   row[0] = rowPrefixes.attachment;
   putWhole(row, 1, leaseId);
   row.set(key, 9);
@@ -209,21 +209,21 @@ export function rangeOf(prefix: number): { readonly from: Uint8Array; readonly t
 /** A string that two keys share only when their bytes are the same. */
 export function keyName(key: Uint8Array): string {
   // Arguments of one call are limited; most keys are short, so that this is one call.
-  if (key.byteLength <= 1024) return String.fromCharCode.apply(null, key as unknown as number[]);
+  if (key.length <= 1024) return String.fromCharCode.apply(null, key as unknown as number[]);
   let name = "";
-  for (let at = 0; at < key.byteLength; at += 1024)
+  for (let at = 0; at < key.length; at += 1024)
     name += String.fromCharCode.apply(null, key.subarray(at, at + 1024) as unknown as number[]);
   return name;
 }
 
 /** Bytewise order, as LevelDB has it. */
 export function compareBytes(one: Uint8Array, other: Uint8Array): number {
-  const shared = Math.min(one.byteLength, other.byteLength);
+  const shared = Math.min(one.length, other.length);
   for (let at = 0; at < shared; at++) {
     const difference = (one[at] ?? 0) - (other[at] ?? 0);
     if (difference !== 0) return difference;
   }
-  return one.byteLength - other.byteLength;
+  return one.length - other.length;
 }
 
 /** 4 bytes, big-endian. Rows are small: a `DataView` of one takes longer to make than all that is read by it. */
@@ -252,7 +252,7 @@ export function wholeAt(bytes: Uint8Array, offset: number): number {
 }
 
 export function viewOf(bytes: Uint8Array): DataView {
-  return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
 /** As `putWhole`, for rows that are large or have a view anyway. */

@@ -62,7 +62,7 @@ export function encodeLease(rowKey: Uint8Array, lease: LeaseRecord, crc32: Crc32
 
 /** Throws `RecordFormatError` when the row does not verify. */
 export function decodeLease(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): LeaseRecord {
-  if (row.byteLength !== rowBytes || uint32At(row, 0) !== crc32(row.subarray(4), crc32(rowKey)))
+  if (row.length !== rowBytes || uint32At(row, 0) !== crc32(row.subarray(4), crc32(rowKey)))
     throw new RecordFormatError("the checksum of a lease is wrong");
   if (row[4] !== formatVersion) throw new RecordFormatError(`a lease of format ${row[4] ?? 0}`);
   return {

@@ -232,7 +232,7 @@ function concluded(execution: Execution, { result, changed }: ExecutionOutcome):
 
 /** The configuration's row: crc-32 of the bytes that follow. */
 export function configurationRow(configuration: Uint8Array, crc32: Crc32): RowChange {
-  const value = new Uint8Array(4 + configuration.byteLength);
+  const value = new Uint8Array(4 + configuration.length);
   value.set(configuration, 4);
   new DataView(value.buffer).setUint32(0, crc32(configuration));
   return { key: configurationKey, value };
@@ -241,7 +241,7 @@ export function configurationRow(configuration: Uint8Array, crc32: Crc32): RowCh
 /** The bytes that `configurationRow` was given. Throws `RecordFormatError` when the row does not verify. */
 export function configurationOf(row: Uint8Array, crc32: Crc32): Uint8Array {
   const bytes = row.subarray(4);
-  const sealed = row.byteLength >= 4 && new DataView(row.buffer, row.byteOffset).getUint32(0) === crc32(bytes);
+  const sealed = row.length >= 4 && new DataView(row.buffer, row.byteOffset).getUint32(0) === crc32(bytes);
   if (!sealed) throw new RecordFormatError("the checksum of the configuration's row is wrong");
   return bytes;
 }

@@ -94,9 +94,9 @@ export function encodeMeta(meta: StateMeta, crc32: Crc32): Uint8Array {
 
 /** Throws `RecordFormatError` when the row does not verify. */
 export function decodeMeta(row: Uint8Array, crc32: Crc32): StateMeta {
-  if (row.byteLength < 5 || uint32At(row, 0) !== crc32(row.subarray(4)))
+  if (row.length < 5 || uint32At(row, 0) !== crc32(row.subarray(4)))
     throw new RecordFormatError("the checksum of the row that says where the state stands is wrong");
-  if (row[4] !== formatVersion || row.byteLength !== rowBytes)
+  if (row[4] !== formatVersion || row.length !== rowBytes)
     throw new RecordFormatError(`a state of format ${row[4] ?? 0}, this version knows ${formatVersion}`);
   const numbers = fields.map((_, place) => wholeAt(row, 5 + place * 8));
   const at = (place: number): number => numbers[place] ?? Number.NaN;
@@ -128,7 +128,7 @@ export function encodeBatchRow(batch: number, appliedIndex: number, crc32: Crc32
 
 /** The index applied by that batch. Throws `RecordFormatError` when the row does not verify. */
 export function decodeBatchRow(batch: number, row: Uint8Array, crc32: Crc32): number {
-  if (row.byteLength !== 12 || uint32At(row, 0) !== crc32(row.subarray(4), crc32(batchKey(batch))))
+  if (row.length !== 12 || uint32At(row, 0) !== crc32(row.subarray(4), crc32(batchKey(batch))))
     throw new RecordFormatError(`the checksum of the row of batch ${batch} is wrong`);
   return wholeAt(row, 4);
 }

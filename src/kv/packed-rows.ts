@@ -28,14 +28,14 @@ export class PackedRows implements Iterable<Row> {
 
   /** Copies both. */
   add(key: Uint8Array, value: Uint8Array): void {
-    const valueAt = headBytes + key.byteLength;
-    const block = this.#roomFor(valueAt + value.byteLength);
+    const valueAt = headBytes + key.length;
+    const block = this.#roomFor(valueAt + value.length);
     const { bytes, used } = block;
-    putUint32(bytes, used, key.byteLength);
-    putUint32(bytes, used + 4, value.byteLength);
+    putUint32(bytes, used, key.length);
+    putUint32(bytes, used + 4, value.length);
     bytes.set(key, used + headBytes);
     bytes.set(value, used + valueAt);
-    block.used += valueAt + value.byteLength;
+    block.used += valueAt + value.length;
     this.#length++;
   }
 
@@ -53,7 +53,7 @@ export class PackedRows implements Iterable<Row> {
 
   #roomFor(size: number): Block {
     const last = this.#blocks.at(-1);
-    if (last !== undefined && last.used + size <= last.bytes.byteLength) return last;
+    if (last !== undefined && last.used + size <= last.bytes.length) return last;
     const bytes = new Uint8Array(Math.max(blockBytesMin, size));
     const block = { bytes, used: 0 };
     this.#blocks.push(block);

@@ -111,7 +111,7 @@ export class ReadAhead {
 }
 
 function nameOf({ from, to, order }: Scan): string {
-  return `${order} ${from.byteLength} ${keyName(from)}${keyName(to)}`;
+  return `${order} ${from.length} ${keyName(from)}${keyName(to)}`;
 }
 
 interface Keyed<Value> {

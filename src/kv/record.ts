@@ -56,7 +56,7 @@ const headerBytes = 38;
 const nothing = new Uint8Array(0);
 
 export function encodeValue(key: Uint8Array, record: KeyRecord, crc32: Crc32): EncodedRecord {
-  const row = allocate(headerBytes + record.value.byteLength);
+  const row = allocate(headerBytes + record.value.length);
   row[4] = formatVersion;
   row[5] = kinds.value;
   putWhole(row, 6, record.createRevision);
@@ -77,7 +77,7 @@ export function encodeDeleted(key: Uint8Array, modRevision: number, crc32: Crc32
 
 /** Verifies the row against its key and itself. The value is a view of it. Throws `RecordFormatError`. */
 export function decodeRecord(key: Uint8Array, row: Uint8Array, crc32: Crc32): CurrentRecord {
-  if (row.byteLength < headerBytes) throw new RecordFormatError(`a record of ${row.byteLength} bytes`);
+  if (row.length < headerBytes) throw new RecordFormatError(`a record of ${row.length} bytes`);
   const hash = uint32At(row, 0);
   if (hash !== crc32(row.subarray(4), crc32(key))) throw new RecordFormatError("the checksum of a record is wrong");
   if (row[4] !== formatVersion) throw new RecordFormatError(`a record of format ${row[4] ?? 0}`);
@@ -91,7 +91,7 @@ export function decodeRecord(key: Uint8Array, row: Uint8Array, crc32: Crc32): Cu
     modRevision,
     version: wholeAt(row, 22),
     leaseId: wholeAt(row, 30),
-    value: row.byteLength === headerBytes ? nothing : row.subarray(headerBytes),
+    value: row.length === headerBytes ? nothing : row.subarray(headerBytes),
     row,
   };
 }

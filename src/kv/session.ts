@@ -126,7 +126,7 @@ export class SessionTable implements Memory<Idempotency> {
     const number = this.#end++;
     const bytes = keptResult(result, this.#codec, this.#limits.sessionResultBytesMax);
     const rowKey = sessionKey(key);
-    const row = new Uint8Array(headerBytes + bytes.byteLength);
+    const row = new Uint8Array(headerBytes + bytes.length);
     const view = viewOf(row);
     row[4] = formatVersion;
     row.set(requestHash, 5);
@@ -135,7 +135,7 @@ export class SessionTable implements Memory<Idempotency> {
     row.set(bytes, headerBytes);
     view.setUint32(0, this.#crc32(row.subarray(4), this.#crc32(rowKey)));
     const queueKey = sessionQueueKey(number);
-    const queued = new Uint8Array(queueHeaderBytes + key.byteLength);
+    const queued = new Uint8Array(queueHeaderBytes + key.length);
     const queueView = viewOf(queued);
     writeWhole(queueView, 4, time);
     queued.set(key, queueHeaderBytes);
@@ -147,7 +147,7 @@ export class SessionTable implements Memory<Idempotency> {
 
   #verified(rowKey: Uint8Array, row: Uint8Array, bytesMin: number): DataView {
     const view = viewOf(row);
-    if (row.byteLength < bytesMin || view.getUint32(0) !== this.#crc32(row.subarray(4), this.#crc32(rowKey)))
+    if (row.length < bytesMin || view.getUint32(0) !== this.#crc32(row.subarray(4), this.#crc32(rowKey)))
       throw new RecordFormatError("the checksum of a session is wrong");
     return view;
   }
@@ -156,10 +156,10 @@ export class SessionTable implements Memory<Idempotency> {
 /** What is remembered. Only transactions answer with what others have written; every other result is small. */
 export function keptResult(result: Result, codec: ResultCodec, bytesMax: number): Uint8Array {
   const bytes = codec.encode(resultToWire(result));
-  if (result.kind !== "txn" || bytes.byteLength <= bytesMax) return bytes;
+  if (result.kind !== "txn" || bytes.length <= bytesMax) return bytes;
   return codec.encode(resultToWire({ ...result, results: null }));
 }
 
 function bytesOf(key: Uint8Array, value: Uint8Array): number {
-  return key.byteLength + value.byteLength;
+  return key.length + value.length;
 }

@@ -26,7 +26,7 @@ const formatVersion = 1;
 const headBytes = 13;
 
 export function encodeSetting(rowKey: Uint8Array, { value, index }: SettingRow, crc32: Crc32): Uint8Array {
-  const row = new Uint8Array(headBytes + value.byteLength);
+  const row = new Uint8Array(headBytes + value.length);
   putWhole(row, 5, index);
   row.set(value, headBytes);
   return sealed(rowKey, row, crc32);
@@ -38,14 +38,14 @@ export function decodeSetting(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32)
 }
 
 export function encodeNames(rowKey: Uint8Array, { names, bytes }: SettingNames, crc32: Crc32): Uint8Array {
-  const row = new Uint8Array(names.reduce((sum, name) => sum + 2 + name.byteLength, headBytes));
+  const row = new Uint8Array(names.reduce((sum, name) => sum + 2 + name.length, headBytes));
   putWhole(row, 5, bytes);
   let at = headBytes;
   for (const name of names) {
-    row[at] = name.byteLength >>> 8;
-    row[at + 1] = name.byteLength;
+    row[at] = name.length >>> 8;
+    row[at + 1] = name.length;
     row.set(name, at + 2);
-    at += 2 + name.byteLength;
+    at += 2 + name.length;
   }
   return sealed(rowKey, row, crc32);
 }
@@ -53,7 +53,7 @@ export function encodeNames(rowKey: Uint8Array, { names, bytes }: SettingNames, 
 export function decodeNames(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): SettingNames {
   verify(rowKey, row, crc32);
   const names: Uint8Array[] = [];
-  for (let at = headBytes; at < row.byteLength; ) {
+  for (let at = headBytes; at < row.length; ) {
     const end = at + 2 + (((row[at] ?? 0) << 8) | (row[at + 1] ?? 0));
     names.push(row.subarray(at + 2, end));
     at = end;
@@ -69,7 +69,7 @@ function sealed(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): Uint8Array {
 
 /** Throws `RecordFormatError` when the row does not verify. */
 function verify(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): void {
-  if (row.byteLength < headBytes || uint32At(row, 0) !== crc32(row.subarray(4), crc32(rowKey)))
+  if (row.length < headBytes || uint32At(row, 0) !== crc32(row.subarray(4), crc32(rowKey)))
     throw new RecordFormatError("the checksum of a setting is wrong");
   if (row[4] !== formatVersion) throw new RecordFormatError(`a setting of format ${row[4] ?? 0}`);
 }

@@ -145,5 +145,5 @@ function withName(names: readonly Uint8Array[], name: Uint8Array): readonly Uint
 
 /** What a document counts; nothing when there is none. */
 function bytesOf(name: Uint8Array, value: Uint8Array | null): number {
-  return value === null ? 0 : name.byteLength + value.byteLength;
+  return value === null ? 0 : name.length + value.length;
 }

@@ -94,7 +94,7 @@ export class StagedBatch {
   put(key: Uint8Array, value: Uint8Array, leaseId: number, position: ChangePosition, time: number): void {
     const staged = this.#look(key);
     const old = staged.record?.kind === "value" ? staged.record : undefined;
-    const oldBytes = staged.row?.byteLength ?? 0;
+    const oldBytes = staged.row?.length ?? 0;
     const createRevision = old?.createRevision ?? position.revision;
     const modRevision = position.revision;
     const version = (old?.version ?? 0) + 1;
@@ -106,7 +106,7 @@ export class StagedBatch {
     this.#note(change, { removed: old?.hash ?? 0, added: hash }, position, time);
     const oldLeaseId = old?.leaseId ?? 0;
     if (oldLeaseId === 0 && leaseId === 0) return;
-    const bytes = encoded.row.byteLength;
+    const bytes = encoded.row.length;
     if (oldLeaseId === leaseId) return this.leases.resize(leaseId, bytes - oldBytes);
     if (leaseId !== 0) this.leases.attach(leaseId, key, leaseBytesOf(key, bytes));
     if (oldLeaseId !== 0) this.leases.detach(oldLeaseId, key, leaseBytesOf(key, oldBytes));
@@ -121,7 +121,7 @@ export class StagedBatch {
   delete(key: Uint8Array, row: Uint8Array, position: ChangePosition, time: number): void {
     this.#delete(key, row, position, time);
     const leaseId = leaseIdOfRow(row);
-    if (leaseId !== 0) this.leases.detach(leaseId, key, leaseBytesOf(key, row.byteLength));
+    if (leaseId !== 0) this.leases.detach(leaseId, key, leaseBytesOf(key, row.length));
   }
 
   /** As `delete`, of a key whose lease is removed by the same command: what the lease counts is not kept up any more. */
@@ -247,7 +247,7 @@ export class StagedBatch {
     if (this.#chunk.length === 0) return;
     const row = encodeChunk(this.#chunkFirst, this.#chunk, time, this.#crc32);
     this.#rows.push(row);
-    this.#historyBytes += row.value.byteLength;
+    this.#historyBytes += row.value.length;
     this.#chunk = [];
     this.#chunkBytes = 0;
   }
@@ -258,7 +258,7 @@ type OwnFields = "stateHash" | "batch" | "historyBytes" | "historyFrom" | "lease
 
 /** What a key counts in its lease, by the bytes of its row. */
 export function leaseBytesOf(key: Uint8Array, rowBytes: number): number {
-  return key.byteLength + rowBytes;
+  return key.length + rowBytes;
 }
 
 interface Finished {

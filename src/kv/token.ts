@@ -36,7 +36,7 @@ export function decodeToken(value: Uint8Array, codec: Pick<ResultCodec, "decode"
 function tokenFromWire(wire: unknown): Token | undefined {
   if (!Array.isArray(wire) || wire.length !== 7) return undefined;
   const [found, hash, endsAtMs, observe, admin, read, write]: unknown[] = wire;
-  if (found !== version || !isBytes(hash) || hash.byteLength !== tokenHashBytes || typeof endsAtMs !== "number")
+  if (found !== version || !isBytes(hash) || hash.length !== tokenHashBytes || typeof endsAtMs !== "number")
     return undefined;
   if (!arePrefixes(read) || !arePrefixes(write)) return undefined;
   return { hash, endsAtMs, rights: { read, write, observe: observe === true, admin: admin === true } };

@@ -180,7 +180,7 @@ class Drafting {
   }
 
   #item(key: Uint8Array, record: KeyRecord, values: boolean): KeyItem {
-    this.#resultBytes += itemOverheadBytes + key.byteLength + (values ? record.value.byteLength : 0);
+    this.#resultBytes += itemOverheadBytes + key.length + (values ? record.value.length : 0);
     this.#resultKeys++;
     const { resultBytesMax, resultKeysMax } = this.#options.limits;
     if (this.#resultBytes > resultBytesMax || this.#resultKeys > resultKeysMax) this.tooLarge = "answer";
@@ -215,7 +215,7 @@ class Drafting {
     const { deletedKeysMax, deletedBytesMax } = this.#options.limits;
     this.#deletedKeys++;
     this.changedKeys++;
-    this.#deletedBytes += key.byteLength + record.value.byteLength;
+    this.#deletedBytes += key.length + record.value.length;
     if (this.#deletedKeys > deletedKeysMax || this.#deletedBytes > deletedBytesMax) this.tooLarge = "deletion";
   }
 

@@ -150,14 +150,14 @@ export function isInRange(key: Uint8Array, { from, to }: KeyRange): boolean {
 
 /** The least key above `key`. */
 export function successorOf(key: Uint8Array): Uint8Array {
-  const successor = new Uint8Array(key.byteLength + 1);
+  const successor = new Uint8Array(key.length + 1);
   successor.set(key);
   return successor;
 }
 
 /** All keys that begin with `prefix`. */
 export function rangeOfPrefix(prefix: Uint8Array): KeyRange {
-  let end = prefix.byteLength;
+  let end = prefix.length;
   while (end > 0 && prefix[end - 1] === 0xff) end--;
   if (end === 0) return { from: prefix, to: null };
   // A copy: `slice` of a Buffer is none.

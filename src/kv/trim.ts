@@ -65,7 +65,7 @@ export function planTrim(meta: StateMeta, chunks: readonly Row[], crc32: Crc32):
       break;
     }
     chunkKeys.push(key);
-    bytes += value.byteLength;
+    bytes += value.length;
     historyFrom = chunk.lastRevision;
     deletions.push(...chunk.deletions);
     deletedBytes += chunk.deletedBytes;
@@ -95,7 +95,7 @@ export function planCompaction(
   for (const { key, value } of chunks) {
     const chunk = summarizeChunk(key, value, crc32);
     if (bytes <= bytesKept && !isTooOld(chunk, meta, limits)) break;
-    bytes -= value.byteLength;
+    bytes -= value.length;
     compactTo = chunk.lastRevision;
   }
   return compactTo;

@@ -75,7 +75,7 @@ export function decodeWriteSession(rowKey: Uint8Array, row: Uint8Array, crc32: C
   if (!(awaited <= next && next <= awaited + sessionNumbersMax))
     throw new RecordFormatError(`a write session whose window is from ${awaited} to ${next}`);
   const missing = new Set<number>();
-  for (let at = sessionHeadBytes; at < row.byteLength; at += 2) missing.add(awaited + view.getUint16(at));
+  for (let at = sessionHeadBytes; at < row.length; at += 2) missing.add(awaited + view.getUint16(at));
   return {
     awaited,
     next,
@@ -105,7 +105,7 @@ export function encodeOutcome(
   { requestHash, revision, result }: OutcomeRow,
   crc32: Crc32,
 ): Uint8Array {
-  const row = new Uint8Array(outcomeHeadBytes + result.byteLength);
+  const row = new Uint8Array(outcomeHeadBytes + result.length);
   row.set(requestHash, headBytes);
   writeWhole(viewOf(row), headBytes + requestHashBytes, revision);
   row.set(result, outcomeHeadBytes);
@@ -146,7 +146,7 @@ function verified(
   { bytesMin, crc32 }: { readonly bytesMin: number; readonly crc32: Crc32 },
 ): DataView {
   const view = viewOf(row);
-  if (row.byteLength < bytesMin || view.getUint32(0) !== crc32(row.subarray(4), crc32(rowKey)))
+  if (row.length < bytesMin || view.getUint32(0) !== crc32(row.subarray(4), crc32(rowKey)))
     throw new RecordFormatError("the checksum of a write session's row is wrong");
   if (row[4] !== formatVersion) throw new RecordFormatError(`a write session of format ${row[4] ?? 0}`);
   return view;

@@ -124,7 +124,7 @@ export class WriteSessions implements Memory<NumberedWrite> {
     const rowKey = writeOutcomeKey(key, number);
     const row = encodeOutcome(rowKey, { requestHash, revision, result: kept }, this.#crc32);
     this.#rows.set(rowKey, row);
-    const bytes = rowKey.byteLength + row.byteLength;
+    const bytes = rowKey.length + row.length;
     session.outcomeBytes += bytes;
     this.#count().bytes += bytes + sessionBytesOf(session) - bytesBefore;
   }
@@ -148,7 +148,7 @@ export class WriteSessions implements Memory<NumberedWrite> {
     for (let number = session.awaited; number < Math.min(awaited, session.next); number++) {
       if (session.missing.delete(number)) continue;
       const rowKey = writeOutcomeKey(sessionId, number);
-      session.outcomeBytes -= rowKey.byteLength + this.#outcome(rowKey).byteLength;
+      session.outcomeBytes -= rowKey.length + this.#outcome(rowKey).length;
       this.#rows.set(rowKey, null);
     }
     session.awaited = awaited;

@@ -91,7 +91,7 @@ function appendProposal(state: RaftState, proposal: Proposal): ProposalRefusal |
 function isOverloaded(state: RaftState, commands: readonly Uint8Array[]): boolean {
   if (state.uncommittedBytes === 0) return false;
   let bytes = state.uncommittedBytes;
-  for (const command of commands) bytes += commandOverheadBytes + command.byteLength;
+  for (const command of commands) bytes += commandOverheadBytes + command.length;
   return bytes > state.options.uncommittedBytesMax;
 }
 

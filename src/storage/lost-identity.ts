@@ -26,7 +26,7 @@ export async function findLostIdentity(data: string): Promise<DirectoryIdentity 
   const { watermarkFile } = await layOut(root, null);
   const bytes = await readFile(watermarkFile).catch(() => Buffer.alloc(0));
   const slots = [];
-  for (let from = 0; from < bytes.byteLength; from += slotBytes) {
+  for (let from = 0; from < bytes.length; from += slotBytes) {
     const slot = decodeSlot(bytes.subarray(from, from + slotBytes));
     if (slot !== null) slots.push(slot);
   }

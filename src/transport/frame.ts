@@ -19,7 +19,7 @@ const messagesPerFrameMax = 1024;
 /** One frame with these messages in their wire form. Nothing bounds it here: see `encodeFrames`. */
 export function encodeFrame(wires: readonly unknown[]): Uint8Array<ArrayBuffer> {
   const frame = encodePooled(wires, lengthBytes);
-  frame.writeUInt32BE(frame.byteLength - lengthBytes);
+  frame.writeUInt32BE(frame.length - lengthBytes);
   return frame;
 }
 
@@ -32,8 +32,8 @@ export function encodeFrames(wires: readonly unknown[], frameBytesMax: number): 
   if (wires.length === 0) return [];
   if (wires.length <= messagesPerFrameMax) {
     const frame = encodeFrame(wires);
-    if (frame.byteLength - lengthBytes <= frameBytesMax) return [frame];
-    if (wires.length === 1) throw tooLarge(frame.byteLength - lengthBytes, frameBytesMax);
+    if (frame.length - lengthBytes <= frameBytesMax) return [frame];
+    if (wires.length === 1) throw tooLarge(frame.length - lengthBytes, frameBytesMax);
   }
   const half = wires.length >> 1;
   return [...encodeFrames(wires.slice(0, half), frameBytesMax), ...encodeFrames(wires.slice(half), frameBytesMax)];
@@ -65,7 +65,7 @@ export class FrameReader {
 
   /** Reserved now for a frame that is not whole. */
   get reservedBytes(): number {
-    return this.#body?.byteLength ?? 0;
+    return this.#body?.length ?? 0;
   }
 
   /**
@@ -75,16 +75,16 @@ export class FrameReader {
    */
   push(source: Uint8Array): readonly Uint8Array[] {
     // A Buffer's subarray would be a Buffer: what is decoded from a frame are plain views.
-    const chunk = new Uint8Array(source.buffer, source.byteOffset, source.byteLength);
+    const chunk = new Uint8Array(source.buffer, source.byteOffset, source.length);
     const frames: Uint8Array[] = [];
     let at = 0;
-    while (at < chunk.byteLength) {
+    while (at < chunk.length) {
       if (this.#headerFilled < lengthBytes) {
         at += this.#takeHeader(chunk, at);
         continue;
       }
       const wanted = this.#length - this.#filled;
-      const available = Math.min(wanted, chunk.byteLength - at);
+      const available = Math.min(wanted, chunk.length - at);
       if (this.#filled === 0 && available === wanted) {
         frames.push(chunk.subarray(at, at + wanted));
         this.#headerFilled = 0;
@@ -98,7 +98,7 @@ export class FrameReader {
   }
 
   #takeHeader(chunk: Uint8Array, at: number): number {
-    const taken = Math.min(lengthBytes - this.#headerFilled, chunk.byteLength - at);
+    const taken = Math.min(lengthBytes - this.#headerFilled, chunk.length - at);
     this.#header.set(chunk.subarray(at, at + taken), this.#headerFilled);
     this.#headerFilled += taken;
     if (this.#headerFilled < lengthBytes) return taken;
@@ -110,9 +110,9 @@ export class FrameReader {
 
   /** Gives the body once it is whole. */
   #takeBody(part: Uint8Array): Uint8Array | null {
-    const filled = this.#filled + part.byteLength;
+    const filled = this.#filled + part.length;
     let body = this.#body;
-    if (body === null || body.byteLength < filled) {
+    if (body === null || body.length < filled) {
       const reserve = Math.min(this.#length, Math.max(firstReserveBytes, filled * 2));
       const grown = new Uint8Array(reserve);
       if (body !== null) grown.set(body.subarray(0, this.#filled));

@@ -224,12 +224,12 @@ function commandsOf(slab: Uint8Array, ends: readonly unknown[]): readonly Uint8A
   let start = 0;
   const commands = ends.map((value) => {
     const end = wholeOf(value, "end");
-    if (end < start || end > slab.byteLength) throw new CodecError("a command outside its slab", 0);
+    if (end < start || end > slab.length) throw new CodecError("a command outside its slab", 0);
     const command = slab.subarray(start, end);
     start = end;
     return command;
   });
-  if (start !== slab.byteLength) throw new CodecError("a slab longer than its commands", 0);
+  if (start !== slab.length) throw new CodecError("a slab longer than its commands", 0);
   return commands;
 }
 

@@ -121,12 +121,12 @@ function proposalToWire(proposal: ForwardedProposal["proposal"]): readonly unkno
   if (proposal.kind === "configuration") return [proposalKinds.configuration, proposal.change];
   let bytes = 0;
   const ends = proposal.commands.map((command) => {
-    bytes += command.byteLength;
+    bytes += command.length;
     return bytes;
   });
   const slab = new Uint8Array(bytes);
   proposal.commands.forEach((command, position) => {
-    slab.set(command, (ends[position] ?? 0) - command.byteLength);
+    slab.set(command, (ends[position] ?? 0) - command.length);
   });
   return [proposalKinds.commands, slab, ends];
 }

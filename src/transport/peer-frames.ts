@@ -28,7 +28,7 @@ export function framesOf(messages: readonly PeerMessage[], frameBytesMax: number
 function payloadBytes(peerMessage: PeerMessage): number {
   if (peerMessage.kind === "service") return 0;
   const { message, entries } = peerMessage;
-  if (entries !== undefined) return entries.byteLength;
+  if (entries !== undefined) return entries.length;
   if (message.kind !== "forwardedProposal" || message.proposal.kind !== "commands") return 0;
-  return message.proposal.commands.reduce((sum, command) => sum + command.byteLength, 0);
+  return message.proposal.commands.reduce((sum, command) => sum + command.length, 0);
 }

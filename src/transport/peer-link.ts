@@ -86,7 +86,7 @@ export class PeerLink {
   #sendFrame(frame: Uint8Array): boolean {
     const state = this.#state;
     if (this.#context.isCutTo(this.#peer)) return true;
-    const fits = this.queuedBytes + frame.byteLength <= this.#context.limits.queueBytesMax;
+    const fits = this.queuedBytes + frame.length <= this.#context.limits.queueBytesMax;
     if (!fits || (state.kind !== "established" && state.kind !== "dialing")) {
       this.#context.counters.framesDropped += 1;
       return false;
@@ -96,7 +96,7 @@ export class PeerLink {
       state.socket.write(frame);
     } else {
       state.queue.push(frame);
-      state.queuedBytes += frame.byteLength;
+      state.queuedBytes += frame.length;
     }
     return true;
   }

@@ -58,5 +58,5 @@ export class Settings implements SettingsView {
 
 /** The name of a setting as text. Names are made of text, so nothing is lost. */
 function settingText(name: Uint8Array): string {
-  return Buffer.from(name.buffer, name.byteOffset, name.byteLength).toString();
+  return Buffer.from(name.buffer, name.byteOffset, name.length).toString();
 }

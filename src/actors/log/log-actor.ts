@@ -199,7 +199,7 @@ function begin(actor: LogActor): Pick<LogEffects, "reads" | "write"> {
       if (changes.length > 0) break;
       reads.push({ from: message.from, to: message.to, bytesMax: message.bytesMax });
     } else {
-      bytes += message.kind === "append" ? message.entries.byteLength : 0;
+      bytes += message.kind === "append" ? message.entries.length : 0;
       if (changes.length > 0 && bytes > actor.options.writeBytesMax) break;
       changes.push(message);
     }

@@ -64,7 +64,7 @@ export class PackedRuns {
   #remember(run: PackedRun): void {
     this.#forget(run.first.index);
     this.#runs.set(run.first.index, run);
-    this.#bytes += run.bytes.byteLength;
+    this.#bytes += run.bytes.length;
     // The newest stays, however large: it goes to the log and to every peer in this very turn.
     for (const oldest of this.#runs.keys()) {
       if (this.#runs.size === 1 || (this.#runs.size <= this.#runsMax && this.#bytes <= this.#bytesMax)) return;
@@ -73,7 +73,7 @@ export class PackedRuns {
   }
 
   #forget(firstIndex: LogIndex): void {
-    this.#bytes -= this.#runs.get(firstIndex)?.bytes.byteLength ?? 0;
+    this.#bytes -= this.#runs.get(firstIndex)?.bytes.length ?? 0;
     this.#runs.delete(firstIndex);
   }
 }

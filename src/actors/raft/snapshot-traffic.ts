@@ -54,7 +54,7 @@ export class SnapshotTraffic {
     return new Promise((resolve, reject) => {
       this.#storing.get(chunk.from)?.reject(new Error("another snapshot comes from the same peer"));
       const { snapshot, last } = chunk;
-      const offset = chunk.offset + chunk.bytes.byteLength;
+      const offset = chunk.offset + chunk.bytes.length;
       this.#storing.set(chunk.from, { lastIncludedIndex: snapshot.lastIncludedIndex, offset, last, resolve, reject });
       this.#toStore({ kind: "storeSnapshotChunk", ...chunk });
     });

@@ -41,7 +41,7 @@ export async function applyWholeLog(log: AskedLog, store: AskedStore): Promise<r
     const firstIndex = appliedIndex + 1;
     const read = { kind: "read", from: firstIndex, to: lastIndex + 1, bytesMax: readBytesMax } as const;
     const { entries } = await log.ask("entriesRead", [read]);
-    assert(entries.byteLength > 0, "the log holds what comes after the state");
+    assert(entries.length > 0, "the log holds what comes after the state");
     const configurations: Configuration[] = [];
     for (const entry of decodeEntries(entries, firstIndex)) {
       appliedIndex = entry.index;

@@ -164,7 +164,7 @@ export class StoreDisk {
     if (first === undefined) return { kind: "rowsRead", pieces: [] };
     const { storage } = this.#opened;
     const rows = await storage.read({ ...first.rest, rowsMax: first.rowsMin, bytesMax: scanBytesMax });
-    const bytes = rows.reduce((total, { key, value }) => total + key.byteLength + value.byteLength, 0);
+    const bytes = rows.reduce((total, { key, value }) => total + key.length + value.length, 0);
     const complete = rows.length < first.rowsMin && bytes < scanBytesMax;
     const pieces: ReadPiece[] = [{ wanted: first, rows: rows.map(packed), complete }];
     const apart = apartInOrder(soon);
@@ -297,7 +297,7 @@ export class StoreDisk {
 
 /** A large command holds a hundred thousand of them: with buffers of their own they would cost the collector more than all the work. */
 function packed({ key, value }: Row): Row {
-  const [keyCopy, valueCopy] = [allocate(key.byteLength), allocate(value.byteLength)];
+  const [keyCopy, valueCopy] = [allocate(key.length), allocate(value.length)];
   keyCopy.set(key);
   valueCopy.set(value);
   return { key: keyCopy, value: valueCopy };

@@ -72,7 +72,7 @@ export function createLog(boot: RaftBoot): RaftLog {
 export function entryBytes(entry: Entry): number {
   switch (entry.kind) {
     case "command":
-      return entryOverheadBytes + entry.command.byteLength;
+      return entryOverheadBytes + entry.command.length;
     case "noop":
       return entryOverheadBytes;
     case "configuration":

@@ -45,9 +45,9 @@ export class DiskLogFiles implements LogFiles {
     return this.#on(name, "read", (descriptor) => {
       let filled = 0;
       for (;;) {
-        const read = readSync(descriptor, into, filled, into.byteLength - filled, position + filled);
+        const read = readSync(descriptor, into, filled, into.length - filled, position + filled);
         filled += read;
-        if (read === 0 || filled === into.byteLength) return filled;
+        if (read === 0 || filled === into.length) return filled;
       }
     });
   }
@@ -57,9 +57,9 @@ export class DiskLogFiles implements LogFiles {
     try {
       const file = await open(path, "w");
       try {
-        for (let position = 0; position < bytes; position += zeros.byteLength) {
+        for (let position = 0; position < bytes; position += zeros.length) {
           await file.writeFile(zeros.subarray(0, bytes - position));
-          const end = position + zeros.byteLength;
+          const end = position + zeros.length;
           if (end % zerosPerSync === 0 || end >= bytes) await file.datasync();
         }
       } finally {
@@ -73,8 +73,8 @@ export class DiskLogFiles implements LogFiles {
   async write(name: string, position: number, bytes: Buffer): Promise<void> {
     this.#on(name, "written", (descriptor) => {
       let written = 0;
-      while (written < bytes.byteLength) {
-        written += writeSync(descriptor, bytes, written, bytes.byteLength - written, position + written);
+      while (written < bytes.length) {
+        written += writeSync(descriptor, bytes, written, bytes.length - written, position + written);
       }
     });
     this.#on(name, "synced", fdatasyncSync);

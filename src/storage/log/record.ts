@@ -71,7 +71,7 @@ export function splitRun(entries: readonly PackedEntry[]): readonly (readonly Pa
   let from = 0;
   let bytes = 0;
   for (let at = 0; at < entries.length; at += 1) {
-    const entryBytes = entryOverheadBytes + (entries[at]?.[3].byteLength ?? 0);
+    const entryBytes = entryOverheadBytes + (entries[at]?.[3].length ?? 0);
     if (at > from && bytes + entryBytes > recordBytesMax) {
       pieces.push(entries.slice(from, at));
       from = at;
@@ -126,7 +126,7 @@ export function findFault(previous: ChainPoint, record: Buffer): string | null {
 
 /** As `findFault` for a record whose predecessor is not at hand: its chain hash is verified by what follows it, the rest is not. */
 export function findFaultAlone(firstIndex: LogIndex, record: Buffer): string | null {
-  if (record.byteLength <= runOffset) return `it is cut off after ${record.byteLength} bytes`;
+  if (record.length <= runOffset) return `it is cut off after ${record.length} bytes`;
   if (record[0] !== recordVersion) return `its format version is ${record[0]}, this node reads ${recordVersion}`;
   const found = readU64(record, firstIndexOffset);
   return found === firstIndex ? null : `it begins with entry ${found}`;

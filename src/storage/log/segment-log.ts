@@ -105,7 +105,7 @@ export class SegmentLog implements LogStorage {
       const first = previous.index + 1;
       const run = this.#set.open(previous, this.#set.record(first, places.addressOf(first), window));
       for (const entry of run.entries.slice(Math.max(0, from - first), to - first)) {
-        bytes += entry[3].byteLength;
+        bytes += entry[3].length;
         if (entries.length > 0 && bytes > bytesMax) return entries;
         entries.push(entry);
       }

@@ -220,9 +220,9 @@ class Replay {
 const zeros = Buffer.alloc(64 * 1024);
 
 function isZero(bytes: Buffer): boolean {
-  for (let at = 0; at < bytes.byteLength; at += zeros.byteLength) {
-    const part = bytes.subarray(at, at + zeros.byteLength);
-    if (!part.equals(part.byteLength === zeros.byteLength ? zeros : zeros.subarray(0, part.byteLength))) return false;
+  for (let at = 0; at < bytes.length; at += zeros.length) {
+    const part = bytes.subarray(at, at + zeros.length);
+    if (!part.equals(part.length === zeros.length ? zeros : zeros.subarray(0, part.length))) return false;
   }
   return true;
 }

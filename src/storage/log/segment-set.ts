@@ -81,7 +81,7 @@ export class SegmentSet {
     const name = segmentName(segment.number);
     const position = address - segment.address;
     const length = window.view(name, position, lengthBytes);
-    const bytes = length.byteLength < lengthBytes ? 0 : length.readUInt32BE(0);
+    const bytes = length.length < lengthBytes ? 0 : length.readUInt32BE(0);
     const isInside = bytes > 0 && position + lengthBytes + bytes <= segment.end;
     if (!isInside) throw this.#fault(first, "its length is not what was written");
     const record = window.view(name, position + lengthBytes, bytes);

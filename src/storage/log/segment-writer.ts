@@ -60,10 +60,10 @@ export class SegmentWriter {
     const { last, files } = this.#set;
     if (last === null || this.#isClosed || change.isReset) return this.#writeIntoNext(change);
     const { bytes, offsets } = sealWrite(last.mark, last.end, change.facts, change.records);
-    if (last.end + bytes.byteLength > last.size) return this.#writeIntoNext(change);
+    if (last.end + bytes.length > last.size) return this.#writeIntoNext(change);
     await files.write(segmentName(last.number), last.end, bytes);
     const address = last.address + last.end;
-    last.end += bytes.byteLength;
+    last.end += bytes.length;
     if (last.end > last.size / 2) this.#prepare(last);
     return offsets.map((offset) => address + offset);
   }
@@ -77,15 +77,15 @@ export class SegmentWriter {
     const { last, files, segments, endAddress: address } = this.#set;
     const mark = newMark();
     const head = encodeSegmentHead({ mark, hardState, start, after, previousEnd: last?.end ?? 0 });
-    const write = records.length === 0 ? null : sealWrite(mark, head.byteLength, null, records);
+    const write = records.length === 0 ? null : sealWrite(mark, head.length, null, records);
     const bytes = write === null ? head : Buffer.concat([head, write.bytes]);
-    const size = await this.#makeSpare(bytes.byteLength);
+    const size = await this.#makeSpare(bytes.length);
     await files.write(spareName, 0, bytes);
     const number = (last?.number ?? 0) + 1;
     await files.rename(spareName, segmentName(number));
-    segments.push({ number, mark, size, address, end: bytes.byteLength, afterIndex: after.index });
+    segments.push({ number, mark, size, address, end: bytes.length, afterIndex: after.index });
     this.#isClosed = false;
-    return (write?.offsets ?? []).map((offset) => address + head.byteLength + offset);
+    return (write?.offsets ?? []).map((offset) => address + head.length + offset);
   }
 
   /** Sees that there is a spare with room for so many bytes; gives its size. */

@@ -79,15 +79,15 @@ export function encodeSegmentHead({ mark, hardState, start, after, previousEnd }
   const head = Buffer.from(encoded.buffer);
   head.set(magic);
   head.writeUInt32BE(segmentVersion, versionOffset);
-  head.writeUInt32BE(head.byteLength - headPrefixBytes, lengthOffset);
+  head.writeUInt32BE(head.length - headPrefixBytes, lengthOffset);
   head.set(checksum(head), checksumOffset);
   return head;
 }
 
 /** How long the head is that begins with these bytes, or why it is none. */
 export function measureSegmentHead(prefix: Buffer): number | string {
-  if (prefix.byteLength < headPrefixBytes) return `it ends after ${prefix.byteLength} bytes`;
-  if (!prefix.subarray(0, magic.byteLength).equals(magic)) return "it does not begin as a segment does";
+  if (prefix.length < headPrefixBytes) return `it ends after ${prefix.length} bytes`;
+  if (!prefix.subarray(0, magic.length).equals(magic)) return "it does not begin as a segment does";
   const version = prefix.readUInt32BE(versionOffset);
   if (version !== segmentVersion) return `its format version is ${version}, this node reads ${segmentVersion}`;
   return headPrefixBytes + prefix.readUInt32BE(lengthOffset);
@@ -116,21 +116,21 @@ export function sealWrite(
   records: readonly Buffer[],
 ): { readonly bytes: Buffer; readonly offsets: readonly number[] } {
   const packed = facts === null ? null : encodePooled(packFacts(facts));
-  const write = Buffer.allocUnsafe(writeBytesOf(packed?.byteLength ?? 0, records));
+  const write = Buffer.allocUnsafe(writeBytesOf(packed?.length ?? 0, records));
   const offsets: number[] = [];
-  let at = write.writeUInt32BE(packed?.byteLength ?? 0, writeHeadBytes);
+  let at = write.writeUInt32BE(packed?.length ?? 0, writeHeadBytes);
   if (packed !== null) {
     write.set(packed, at);
-    at += packed.byteLength;
+    at += packed.length;
   }
   for (const record of records) {
     offsets.push(at);
-    at = write.writeUInt32BE(record.byteLength, at);
+    at = write.writeUInt32BE(record.length, at);
     write.set(record, at);
-    at += record.byteLength;
+    at += record.length;
   }
   write.set(mark);
-  write.writeUInt32BE(write.byteLength - writeHeadBytes, markBytes);
+  write.writeUInt32BE(write.length - writeHeadBytes, markBytes);
   write.writeUInt32BE(crc32(write.subarray(writeHeadBytes)), bodyCrcOffset);
   write.writeUInt32BE(headCrc(write, position), headCrcOffset);
   return { bytes: write, offsets };
@@ -138,13 +138,13 @@ export function sealWrite(
 
 function writeBytesOf(factsBytes: number, records: readonly Buffer[]): number {
   let bytes = writeHeadBytes + lengthBytes + factsBytes;
-  for (const record of records) bytes += lengthBytes + record.byteLength;
+  for (const record of records) bytes += lengthBytes + record.length;
   return bytes;
 }
 
 /** The length of the write whose head stands at `position`; null when there is no such head. */
 export function measureWrite(mark: Buffer, position: number, head: Buffer): number | null {
-  if (head.byteLength < writeHeadBytes || !head.subarray(0, markBytes).equals(mark)) return null;
+  if (head.length < writeHeadBytes || !head.subarray(0, markBytes).equals(mark)) return null;
   if (head.readUInt32BE(headCrcOffset) !== headCrc(head, position)) return null;
   return writeHeadBytes + head.readUInt32BE(markBytes);
 }
@@ -162,7 +162,7 @@ export function openWrite(write: Buffer): OpenedWrite | null {
   let at = writeHeadBytes + lengthBytes + factsBytes;
   const packed = write.subarray(writeHeadBytes + lengthBytes, at);
   const records: { offset: number; record: Buffer }[] = [];
-  while (at < write.byteLength) {
+  while (at < write.length) {
     const end = at + lengthBytes + write.readUInt32BE(at);
     records.push({ offset: at, record: write.subarray(at + lengthBytes, end) });
     at = end;

@@ -82,7 +82,7 @@ export async function surveyBackup(
       for (const key of block.keys) {
         const { row, hash } = recordOf(key);
         stateHash = exchangeHash(stateHash, 0, hash);
-        if (key.leaseId !== 0) addLoad(loads, key, row.byteLength);
+        if (key.leaseId !== 0) addLoad(loads, key, row.length);
       }
     }
   });
@@ -144,7 +144,7 @@ class RestoredRows implements SnapshotRows {
         value.kind === "keys"
           ? value.keys.flatMap(rowsOfKey)
           : value.leases.flatMap((lease) => this.#rowsOfLease(lease));
-      for (const row of made) bytes += row.key.byteLength + row.value.byteLength;
+      for (const row of made) bytes += row.key.length + row.value.length;
       rows.push(...made);
     }
     return rows;

@@ -75,18 +75,18 @@ export function encodeHead({ metadata, meta }: SnapshotHeader): Uint8Array {
     configuration,
     encodeMeta(meta, crc32),
   ]);
-  const head = new Uint8Array(fixedHeadBytes + header.byteLength);
+  const head = new Uint8Array(fixedHeadBytes + header.length);
   head.set(magic);
   const view = new DataView(head.buffer);
   view.setUint32(8, formatVersion);
-  view.setUint32(12, header.byteLength);
+  view.setUint32(12, header.length);
   head.set(header, fixedHeadBytes);
   return head;
 }
 
 /** The length of the header that follows the first `fixedHeadBytes`. Throws `SnapshotFormatError`. */
 export function headerBytesOf(fixedHead: Uint8Array): number {
-  if (fixedHead.byteLength !== fixedHeadBytes || magic.some((byte, at) => fixedHead[at] !== byte))
+  if (fixedHead.length !== fixedHeadBytes || magic.some((byte, at) => fixedHead[at] !== byte))
     throw new SnapshotFormatError("it does not begin as one");
   const view = new DataView(fixedHead.buffer, fixedHead.byteOffset);
   const version = view.getUint32(8);
@@ -168,12 +168,12 @@ export class PackedRows {
 
   add({ key, value }: Row): void {
     const at = this.#end;
-    const end = at + 8 + key.byteLength + value.byteLength;
-    if (end > this.#memory.byteLength) this.#grow(Math.max(end, 2 * this.#memory.byteLength));
-    this.#view.setUint32(at, key.byteLength);
-    this.#view.setUint32(at + 4, value.byteLength);
+    const end = at + 8 + key.length + value.length;
+    if (end > this.#memory.length) this.#grow(Math.max(end, 2 * this.#memory.length));
+    this.#view.setUint32(at, key.length);
+    this.#view.setUint32(at + 4, value.length);
     this.#memory.set(key, at + 8);
-    this.#memory.set(value, at + 8 + key.byteLength);
+    this.#memory.set(value, at + 8 + key.length);
     this.#end = end;
     this.#count += 1;
   }
@@ -194,13 +194,13 @@ export class PackedRows {
 /** The inverse of `PackedRows`; rows are views of `packed`. Throws `SnapshotFormatError`. */
 export function unpackRows(packed: Uint8Array): Row[] {
   const rows: Row[] = [];
-  const view = new DataView(packed.buffer, packed.byteOffset, packed.byteLength);
+  const view = new DataView(packed.buffer, packed.byteOffset, packed.length);
   let offset = 0;
-  while (offset < packed.byteLength) {
-    if (offset + 8 > packed.byteLength) throw new SnapshotFormatError("a row is cut off");
+  while (offset < packed.length) {
+    if (offset + 8 > packed.length) throw new SnapshotFormatError("a row is cut off");
     const valueStart = offset + 8 + view.getUint32(offset);
     const end = valueStart + view.getUint32(offset + 4);
-    if (end > packed.byteLength) throw new SnapshotFormatError("a row is cut off");
+    if (end > packed.length) throw new SnapshotFormatError("a row is cut off");
     rows.push({ key: packed.subarray(offset + 8, valueStart), value: packed.subarray(valueStart, end) });
     offset = end;
   }

@@ -63,7 +63,7 @@ export class IncomingSnapshot {
       await this.close();
       return { offset: 0, accepted: false };
     }
-    transfer.offset += chunk.bytes.byteLength;
+    transfer.offset += chunk.bytes.length;
     if (!chunk.last) return { offset: transfer.offset, accepted: true };
     return this.#finish(transfer);
   }
@@ -80,11 +80,11 @@ export class IncomingSnapshot {
   /** How much of this very snapshot is here already; 0 when it has to begin anew. The whole is verified at its end. */
   async #keptOf({ from, snapshot, bytes, last }: IncomingChunk): Promise<number> {
     const transfer = this.#transfer;
-    if (transfer === null || last || bytes.byteLength === 0) return 0;
+    if (transfer === null || last || bytes.length === 0) return 0;
     if (!isNext(transfer, { from, snapshot, offset: transfer.offset })) return 0;
-    if (transfer.offset < bytes.byteLength) return 0;
-    const stored = Buffer.alloc(bytes.byteLength);
-    await failing(transfer.path, () => transfer.file.read(stored, 0, stored.byteLength, 0));
+    if (transfer.offset < bytes.length) return 0;
+    const stored = Buffer.alloc(bytes.length);
+    await failing(transfer.path, () => transfer.file.read(stored, 0, stored.length, 0));
     return stored.equals(bytes) ? transfer.offset : 0;
   }
 

@@ -52,7 +52,7 @@ export async function deflateBlock(rows: Uint8Array): Promise<DeflatedBlock> {
 export function inflateBlock({ head, deflated }: { head: BlockHead; deflated: Uint8Array }): Uint8Array {
   if (!isSame(digestOf(deflated), head.digest)) throw new SnapshotFormatError("the checksum of a block is wrong");
   const rows = inflateRawSync(deflated, { maxOutputLength: Math.max(1, head.inflatedBytes) });
-  if (rows.byteLength !== head.inflatedBytes) throw new SnapshotFormatError("a block has another length");
+  if (rows.length !== head.inflatedBytes) throw new SnapshotFormatError("a block has another length");
   return new Uint8Array(rows);
 }
 
@@ -123,5 +123,5 @@ function digestOf(bytes: Uint8Array): Uint8Array {
 }
 
 function isSame(one: Uint8Array, other: Uint8Array): boolean {
-  return one.byteLength === other.byteLength && one.every((byte, at) => other[at] === byte);
+  return one.length === other.length && one.every((byte, at) => other[at] === byte);
 }

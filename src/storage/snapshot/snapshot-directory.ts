@@ -158,12 +158,12 @@ export class SnapshotDirectory {
       const { size } = await file.stat();
       if (offset >= size) return null;
       const bytes = new Uint8Array(Math.min(bytesMax, size - offset));
-      for (let filled = 0; filled < bytes.byteLength; ) {
-        const { bytesRead } = await file.read(bytes, filled, bytes.byteLength - filled, offset + filled);
+      for (let filled = 0; filled < bytes.length; ) {
+        const { bytesRead } = await file.read(bytes, filled, bytes.length - filled, offset + filled);
         if (bytesRead === 0) throw new StorageError(`the snapshot ${path} shrank while it was read`);
         filled += bytesRead;
       }
-      return { bytes, last: offset + bytes.byteLength === size };
+      return { bytes, last: offset + bytes.length === size };
     } finally {
       await file.close();
     }

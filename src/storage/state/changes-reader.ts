@@ -51,7 +51,7 @@ async function readFrom(chunks: Chunks, revision: number, ask: ChangesAsk): Prom
     const row = await chunks.next();
     if (row === undefined) return { changes, through: afterRevision(revision), more: false };
     verifiedChunk(row.key, row.value);
-    bytes += row.value.byteLength;
+    bytes += row.value.length;
     for (const change of changesOfChunk(row.key, row.value)) {
       if (!isAbove(change, ask.after)) continue;
       through = { revision: change.revision, ordinal: change.ordinal };

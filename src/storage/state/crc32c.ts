@@ -9,8 +9,8 @@ const polynomial = 0x82f63b78;
 const table: Int32Array = makeTable();
 
 export function crc32c(bytes: Uint8Array): number {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  const stepsEnd = bytes.byteLength - (bytes.byteLength % 8);
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const stepsEnd = bytes.length - (bytes.length % 8);
   let sum = -1;
   for (let at = 0; at < stepsEnd; at += 8) {
     const low = sum ^ view.getInt32(at, true);
@@ -25,7 +25,7 @@ export function crc32c(bytes: Uint8Array): number {
       effect(1, high >>> 16) ^
       effect(0, high >>> 24);
   }
-  for (let at = stepsEnd; at < bytes.byteLength; at++) sum = effect(0, sum ^ view.getUint8(at)) ^ (sum >>> 8);
+  for (let at = stepsEnd; at < bytes.length; at++) sum = effect(0, sum ^ view.getUint8(at)) ^ (sum >>> 8);
   return ~sum >>> 0;
 }
 

@@ -142,7 +142,7 @@ const digits = 6;
 /** A key about half-way from one to the other, as if bytes were digits; null when they are too close for that. */
 export function between(low: Uint8Array, high: Uint8Array): Uint8Array | null {
   let shared = 0;
-  while (shared < high.byteLength && (low[shared] ?? 0) === high[shared]) shared++;
+  while (shared < high.length && (low[shared] ?? 0) === high[shared]) shared++;
   const number = (key: Uint8Array): number => {
     let value = 0;
     for (let at = shared; at < shared + digits; at++) value = value * 256 + (key[at] ?? 0);

@@ -88,7 +88,7 @@ export class LevelStateStorage implements StateStorage, SpacedRows {
           for (const [key, value] of entries) {
             if (found.length > 0 && bytes >= bytesMax) break;
             found.push({ key, value });
-            bytes += key.byteLength + value.byteLength;
+            bytes += key.length + value.length;
           }
         }
         return found;
@@ -189,7 +189,7 @@ export class LevelStateStorage implements StateStorage, SpacedRows {
   #chain(batch: ReturnType<StateDatabase["batch"]>, { key, value }: RowChange): void {
     if (value === null) batch.del(key);
     else batch.put(key, value);
-    this.#writtenBytes += key.byteLength + (value === null ? 0 : value.byteLength);
+    this.#writtenBytes += key.length + (value === null ? 0 : value.length);
   }
 
   #arrayOf(rows: RowChanges): WriteBatch {
@@ -210,7 +210,7 @@ function hasLargeRows(rows: RowChanges): boolean {
 
 function bytesOf(rows: RowChanges): number {
   let bytes = 0;
-  for (const { key, value } of rows) bytes += key.byteLength + (value === null ? 0 : value.byteLength);
+  for (const { key, value } of rows) bytes += key.length + (value === null ? 0 : value.length);
   return bytes;
 }
 

@@ -39,7 +39,7 @@ export class MemoryStateStorage implements StateStorage {
     for (const row of inScan(this.#inOrder(), { from, to, order })) {
       if (found.length > 0 && (found.length >= rowsMax || bytes >= bytesMax)) break;
       found.push(row);
-      bytes += row.key.byteLength + row.value.byteLength;
+      bytes += row.key.length + row.value.length;
     }
     return found;
   }
@@ -58,7 +58,7 @@ export class MemoryStateStorage implements StateStorage {
       next: async () => {
         const start = at;
         for (let bytes = 0; at < rows.length && (at === start || bytes < snapshotStepBytes); at++)
-          bytes += (rows[at]?.key.byteLength ?? 0) + (rows[at]?.value.byteLength ?? 0);
+          bytes += (rows[at]?.key.length ?? 0) + (rows[at]?.value.length ?? 0);
         return rows.slice(start, at);
       },
       close: async () => undefined,
@@ -81,7 +81,7 @@ export class MemoryStateStorage implements StateStorage {
               at < scanned.length && at - start < rowsMax && (at === start || bytes < cursorBytes);
               at++
             )
-              bytes += scanned[at]?.value.byteLength ?? 0;
+              bytes += scanned[at]?.value.length ?? 0;
             return scanned.slice(start, at);
           },
           close: async () => undefined,

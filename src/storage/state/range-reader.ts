@@ -52,7 +52,7 @@ export class RangeReader implements RangeCursor {
       const row = await this.#nextRow(rowsMax - rows);
       if (row === undefined) return { items, done: true };
       rows++;
-      bytes += row.key.byteLength + row.value.byteLength;
+      bytes += row.key.length + row.value.length;
       const key = keyOfCurrent(row.key);
       const record = verifiedNow(() => decodeRecord(key, row.value, crc32));
       if (record.modRevision <= this.#query.revision) this.#take(items, key, record);

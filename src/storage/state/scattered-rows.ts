@@ -95,7 +95,7 @@ class Cursor {
     this.#rows = await this.#iterator.nextv(this.#size);
     this.#place = 0;
     this.#isAtEnd = this.#rows.length === 0;
-    for (const [key, value] of this.#rows) this.bytes += key.byteLength + value.byteLength;
+    for (const [key, value] of this.#rows) this.bytes += key.length + value.length;
     return this.#row();
   }
 }

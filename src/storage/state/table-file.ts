@@ -63,9 +63,9 @@ function inspect(file: number, size: number): void {
 
 /** An index is a block too: rows whose value says where a block is. */
 function blocksOf(index: Buffer): readonly Handle[] {
-  if (index.byteLength < 4) throw new Damage("its index is cut off");
-  const restarts = index.readUInt32LE(index.byteLength - 4);
-  const rows = new Varints(index.subarray(0, Math.max(0, index.byteLength - 4 - restarts * 4)));
+  if (index.length < 4) throw new Damage("its index is cut off");
+  const restarts = index.readUInt32LE(index.length - 4);
+  const rows = new Varints(index.subarray(0, Math.max(0, index.length - 4 - restarts * 4)));
   const found: Handle[] = [];
   while (!rows.isAtEnd) {
     rows.next(); // Bytes that the key shares with the one before.
@@ -107,7 +107,7 @@ class Varints {
   }
 
   get isAtEnd(): boolean {
-    return this.#at >= this.#bytes.byteLength;
+    return this.#at >= this.#bytes.length;
   }
 
   next(): number {

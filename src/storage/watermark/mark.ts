@@ -58,12 +58,12 @@ export function encodeSlot({ sequence, mark: { last, hardState }, identity }: Sl
     identity.incarnation,
   ];
   const encoded = encodePooled(body);
-  assert(bodyOffset + encoded.byteLength <= slotBytes, "a watermark fits its slot");
+  assert(bodyOffset + encoded.length <= slotBytes, "a watermark fits its slot");
   // From the pool, not zeroed: every byte is written below but the checksum's, which counts as zero.
-  const slot = Buffer.allocUnsafe(bodyOffset + encoded.byteLength).fill(0, checksumOffset, bodyOffset);
+  const slot = Buffer.allocUnsafe(bodyOffset + encoded.length).fill(0, checksumOffset, bodyOffset);
   slot.set(magic);
   writeU64(slot, sequenceOffset, sequence);
-  slot.writeUInt16BE(encoded.byteLength, lengthOffset);
+  slot.writeUInt16BE(encoded.length, lengthOffset);
   slot.set(encoded, bodyOffset);
   slot.write(checksumText(slot), checksumOffset, checksumBytes, "binary");
   return slot;
@@ -71,9 +71,9 @@ export function encodeSlot({ sequence, mark: { last, hardState }, identity }: Sl
 
 /** Null when the bytes do not verify: never written, torn, or damaged. */
 export function decodeSlot(bytes: Buffer): Slot | null {
-  if (bytes.byteLength < bodyOffset || !bytes.subarray(0, magic.byteLength).equals(magic)) return null;
+  if (bytes.length < bodyOffset || !bytes.subarray(0, magic.length).equals(magic)) return null;
   const end = bodyOffset + bytes.readUInt16BE(lengthOffset);
-  if (bytes.byteLength < end) return null;
+  if (bytes.length < end) return null;
   const whole = Buffer.from(bytes.subarray(0, end));
   whole.fill(0, checksumOffset, bodyOffset);
   if (!checksum(whole).equals(bytes.subarray(checksumOffset, bodyOffset))) return null;

@@ -60,8 +60,8 @@ export class DiskSlotFile implements SlotFile {
 
   write(bytes: Buffer, position: number): void {
     try {
-      const written = writeSync(this.#open(), bytes, 0, bytes.byteLength, position);
-      if (written !== bytes.byteLength) throw new Error(`only ${written} of ${bytes.byteLength} bytes`);
+      const written = writeSync(this.#open(), bytes, 0, bytes.length, position);
+      if (written !== bytes.length) throw new Error(`only ${written} of ${bytes.length} bytes`);
     } catch (cause) {
       throw this.#failure("cannot be written", cause);
     }

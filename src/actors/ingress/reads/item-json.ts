@@ -33,7 +33,7 @@ export function itemText(key: Uint8Array, record: ItemRecord): string {
 
 function memberText(name: string, bytes: Uint8Array): string {
   if (standsForItself(bytes)) return `"${name}":"${Buffer.prototype.latin1Slice.call(bytes, 0, bytes.length)}"`;
-  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   return isUtf8(buffer)
     ? `"${name}":${JSON.stringify(buffer.toString("utf8"))}`
     : `"${name}Base64":"${buffer.toString("base64")}"`;
@@ -50,6 +50,6 @@ function standsForItself(bytes: Uint8Array): boolean {
 
 /** `{name: text}`, or `{nameBase64: base64}`. */
 export function textOrBase64(name: string, bytes: Uint8Array): Record<string, string> {
-  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   return isUtf8(buffer) ? { [name]: buffer.toString("utf8") } : { [`${name}Base64`]: buffer.toString("base64") };
 }
