@@ -51,7 +51,10 @@ const layers: Readonly<Record<string, Layer>> = {
     types: ["raft", "kv"],
   },
   cli: { code: ["address", "cache", "errors", "json", "backup", "client", "cluster", "launch", "tls"], types: [] },
-  workers: { code: ["actor", "actors/raft", "actors/log", "actors/store", "actors/ingress", "storage"], types: [] },
+  workers: {
+    code: ["actor", "actors/protocol", "actors/raft", "actors/log", "actors/store", "actors/ingress", "storage"],
+    types: [],
+  },
   scripts: {
     code: ["errors", "client", "cluster", "launch", "storage", "kv", "codec", "transport", "tls"],
     types: ["raft"],

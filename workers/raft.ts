@@ -1,4 +1,5 @@
 import { runActor } from "../src/actor/entry.ts";
+import { shortForms } from "../src/actors/protocol/short-forms.ts";
 import { startRaft } from "../src/actors/raft/start.ts";
 
-runActor(startRaft);
+runActor(startRaft, shortForms);

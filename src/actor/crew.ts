@@ -116,7 +116,10 @@ export class Crew {
 
   /** Hears ingress on the data plane, and answers it; called once. It does not keep the process alive. */
   edgeToIngress<Received, Sent>(onMessages: (messages: readonly Received[]) => void): Edge<Received, Sent> {
-    const edge = new Edge<Received, Sent>(this.#ingressPort, new Board(this.boardMemory), "main", "ingress");
+    const edge = new Edge<Received, Sent>(this.#ingressPort, new Board(this.boardMemory), {
+      own: "main",
+      peer: "ingress",
+    });
     edge.onMessages(onMessages);
     this.#ingressPort.unref();
     return edge;

@@ -7,14 +7,14 @@ import { type MessagePort, parentPort, workerData } from "node:worker_threads";
 import { Board } from "./board.ts";
 import { exposeOn, wrapPort } from "./comlink-port.ts";
 import type { ActorContext, ActorName, LogFields, RunningActor, StartActor, Supervisor } from "./context.ts";
-import { Edge } from "./edge.ts";
+import { Edge, type MessageForms, plainForms } from "./edge.ts";
 import { watchEventLoop } from "./loop-delay.ts";
 import { returnMemory } from "./return-memory.ts";
 import { failureOf, type SupervisorControl, type ThreadControl, type ThreadData, type ThreadFailed } from "./thread.ts";
 import { keepTickShape } from "./tick-shape.ts";
 
 /** Runs the actor of this thread until main stops it or it fails. A worker entry calls it once. */
-export function runActor<Config>(start: StartActor<Config>): void {
+export function runActor<Config>(start: StartActor<Config>, forms: MessageForms = plainForms): void {
   void keepTickShape();
   const data = workerData as ThreadData;
   // Under a load, no collection that could wait makes a heartbeat wait.
@@ -27,16 +27,15 @@ export function runActor<Config>(start: StartActor<Config>): void {
   const main = wrapPort<SupervisorControl>(data.supervisor);
   const supervisor = supervisorOf(main, board, fail);
   watchEventLoop(board, `loopDelay:${data.name}`, (lateMs) => tellLateness(supervisor, data.name, lateMs));
-  const started = start(contextOf<Config>(data, board, supervisor, fail));
+  const started = start(contextOf<Config>(data, forms, { board, supervisor, fail }));
   exposeOn<ThreadControl>(data.control, controlOf(started));
   started.then(() => main.started()).catch(fail);
 }
 
 function contextOf<Config>(
   data: ThreadData,
-  board: Board,
-  supervisor: Supervisor,
-  fail: (cause: unknown) => void,
+  forms: MessageForms,
+  { board, supervisor, fail }: Pick<ActorContext<Config>, "board" | "supervisor" | "fail">,
 ): ActorContext<Config> {
   return {
     name: data.name,
@@ -45,7 +44,7 @@ function contextOf<Config>(
     supervisor,
     fail,
     edge<Received, Sent>(peer: ActorName | "main"): Edge<Received, Sent> {
-      return new Edge<Received, Sent>(portTo(data, peer), board, data.name, peer);
+      return new Edge<Received, Sent>(portTo(data, peer), board, { own: data.name, peer }, forms);
     },
   };
 }

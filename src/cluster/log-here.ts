@@ -20,12 +20,12 @@ export interface LogHere extends Pick<Conversation<LogToRaft, RaftToLog>, "ask">
 export async function withLogHere<Result>(config: LogConfig, work: (log: LogHere) => Promise<Result>): Promise<Result> {
   const board = new Board(createBoardMemory());
   const channel = new MessageChannel();
-  const raft = new Conversation<LogToRaft, RaftToLog>(new Edge(channel.port1, board, "raft", "log"));
+  const raft = new Conversation<LogToRaft, RaftToLog>(new Edge(channel.port1, board, { own: "raft", peer: "log" }));
   const context: ActorContext<LogConfig> = {
     name: "log",
     config,
     board,
-    edge: () => new Edge(channel.port2, board, "log", "raft"),
+    edge: () => new Edge(channel.port2, board, { own: "log", peer: "raft" }),
     supervisor: { keep: done, release: done, listening: () => undefined, log: () => undefined },
     fail: (cause) => raft.fail(cause),
   };

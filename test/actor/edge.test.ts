@@ -7,7 +7,11 @@ import { Edge } from "../../src/actor/edge.ts";
 function edgePair(): { board: Board; raft: Edge<unknown, unknown>; log: Edge<unknown, unknown> } {
   const board = new Board(createBoardMemory());
   const { port1, port2 } = new MessageChannel();
-  return { board, raft: new Edge(port1, board, "raft", "log"), log: new Edge(port2, board, "log", "raft") };
+  return {
+    board,
+    raft: new Edge(port1, board, { own: "raft", peer: "log" }),
+    log: new Edge(port2, board, { own: "log", peer: "raft" }),
+  };
 }
 
 describe("an edge", () => {

@@ -31,8 +31,10 @@ export async function withStoreHere<Result>(
 ): Promise<Result> {
   const board = new Board(createBoardMemory());
   const [toRaft, toIngress] = [new MessageChannel(), new MessageChannel()];
-  const raft = new Conversation<StoreToRaft, RaftToStore>(new Edge(toRaft.port1, board, "raft", "store"));
-  const ingress = new Edge<StoreToIngress, IngressToStore>(toIngress.port1, board, "ingress", "store");
+  const raft = new Conversation<StoreToRaft, RaftToStore>(
+    new Edge(toRaft.port1, board, { own: "raft", peer: "store" }),
+  );
+  const ingress = new Edge<StoreToIngress, IngressToStore>(toIngress.port1, board, { own: "ingress", peer: "store" });
   let statePath = "";
   ingress.onMessages((messages) => {
     for (const message of messages) {
@@ -46,7 +48,7 @@ export async function withStoreHere<Result>(
     name: "store",
     config: { ...config, jobEntry: threadEntry("job").href },
     board,
-    edge: (peer) => new Edge((peer === "raft" ? toRaft : toIngress).port2, board, "store", peer),
+    edge: (peer) => new Edge((peer === "raft" ? toRaft : toIngress).port2, board, { own: "store", peer }),
     supervisor: {
       keep: (path) => keepers.keep(path),
       release: (path) => keepers.release(path),

@@ -45,7 +45,7 @@ class Raft {
 
   constructor(directory: string) {
     const { port1, port2 } = new MessageChannel();
-    this.#edge = new Edge(port1, this.board, "raft", "log");
+    this.#edge = new Edge(port1, this.board, { own: "raft", peer: "log" });
     this.#edge.onMessages((messages) => {
       this.heard.push(...messages);
       for (const { until, resolve } of this.#waiting) if (until(this.heard)) resolve();
@@ -64,7 +64,7 @@ class Raft {
         watermarkFile: join(directory, "watermark"),
       },
       board: this.board,
-      edge: <Received, Sent>() => new Edge<Received, Sent>(port2, this.board, "log", "raft"),
+      edge: <Received, Sent>() => new Edge<Received, Sent>(port2, this.board, { own: "log", peer: "raft" }),
       supervisor: {
         keep: () => Promise.resolve(),
         release: () => Promise.resolve(),

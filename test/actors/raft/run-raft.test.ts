@@ -34,15 +34,15 @@ class Surroundings {
     });
     const [log, store, ingress] = [new MessageChannel(), new MessageChannel(), new MessageChannel()];
     const ports = { log: log.port2, store: store.port2, ingress: ingress.port2 };
-    this.log = new Edge(log.port1, this.board, "log", "raft");
-    this.store = new Edge(store.port1, this.board, "store", "raft");
-    this.#ingress = new Edge(ingress.port1, this.board, "ingress", "raft");
+    this.log = new Edge(log.port1, this.board, { own: "log", peer: "raft" });
+    this.store = new Edge(store.port1, this.board, { own: "store", peer: "raft" });
+    this.#ingress = new Edge(ingress.port1, this.board, { own: "ingress", peer: "raft" });
     const config = configOf("n1", true);
     this.context = {
       name: "raft",
       config: { ...config, addresses: { ...config.addresses, raftListen: `127.0.0.1:${port}` } },
       board: this.board,
-      edge: (peer) => new Edge(ports[peer as keyof typeof ports], this.board, "raft", peer),
+      edge: (peer) => new Edge(ports[peer as keyof typeof ports], this.board, { own: "raft", peer }),
       supervisor: {
         keep: async () => undefined,
         release: async () => undefined,

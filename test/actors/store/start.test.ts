@@ -77,7 +77,7 @@ async function start(directory: string, historyBytesMax = 1e9): Promise<Harness>
     edge: <Received, Sent>(peer: ActorName) => {
       const port = own[peer]?.port1;
       if (port === undefined) throw new Error(`no edge to ${peer}`);
-      return new Edge<Received, Sent>(port, board, "store", peer);
+      return new Edge<Received, Sent>(port, board, { own: "store", peer });
     },
     supervisor: {
       keep: (path) => keeper.keep(path),
@@ -87,8 +87,10 @@ async function start(directory: string, historyBytesMax = 1e9): Promise<Harness>
     },
     fail: (cause) => failures.push(cause),
   };
-  const raft = new Peer<StoreToRaft, RaftToStore>(new Edge(toRaft.port2, board, "raft", "store"));
-  const ingress = new Peer<StoreToIngress, IngressToStore>(new Edge(toIngress.port2, board, "ingress", "store"));
+  const raft = new Peer<StoreToRaft, RaftToStore>(new Edge(toRaft.port2, board, { own: "raft", peer: "store" }));
+  const ingress = new Peer<StoreToIngress, IngressToStore>(
+    new Edge(toIngress.port2, board, { own: "ingress", peer: "store" }),
+  );
   const running: RunningActor = await startStore(context);
   let isStopped = false;
   const stop = async (): Promise<void> => {

@@ -102,8 +102,8 @@ export class FakeNode {
   #entered: (() => void) | undefined;
 
   private constructor() {
-    this.#raft = new Edge(this.#channels.raft.port1, this.board, "raft", "ingress");
-    this.#store = new Edge(this.#channels.store.port1, this.board, "store", "ingress");
+    this.#raft = new Edge(this.#channels.raft.port1, this.board, { own: "raft", peer: "ingress" });
+    this.#store = new Edge(this.#channels.store.port1, this.board, { own: "store", peer: "ingress" });
   }
 
   /** Resolves once the listener is bound, the state open and the leadership told. */
@@ -138,7 +138,7 @@ export class FakeNode {
       edge: <Received, Sent>(peer: string): Edge<Received, Sent> => {
         const port = ports[peer];
         if (port === undefined) throw new RangeError(peer);
-        return new Edge<Received, Sent>(port, this.board, "ingress", peer);
+        return new Edge<Received, Sent>(port, this.board, { own: "ingress", peer });
       },
       supervisor: {
         keep: () => Promise.resolve(),

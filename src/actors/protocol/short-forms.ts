@@ -1,0 +1,115 @@
+/**
+ * @module
+ * The messages that every write or read causes travel as CBOR arrays: a code, then their fields in order. As maps, their
+ * names would cost more to encode and decode than their values. All other messages travel as they are.
+ *
+ * Only threads of one process see these codes, so they may change with any release.
+ */
+
+import type { IngressToRaft, RaftToIngress } from "./ingress-raft.ts";
+import type { LogToRaft, RaftToLog } from "./raft-log.ts";
+import type { RaftToStore } from "./raft-store.ts";
+import type { StoreToIngress } from "./store-ingress.ts";
+
+type Message = IngressToRaft | RaftToIngress | RaftToLog | LogToRaft | RaftToStore | StoreToIngress;
+type MessageOf<Kind> = Extract<Message, { readonly kind: Kind }>;
+
+interface ShortForm {
+  readonly kind: string;
+  pack(message: unknown, code: number): unknown;
+  unpack(items: unknown): unknown;
+}
+
+/** A field that either direction leaves out does not compile. */
+function shortForm<Kind extends Message["kind"], const Items extends readonly [number, ...unknown[]]>(
+  kind: Kind,
+  pack: (message: MessageOf<Kind>, code: number) => Items,
+  unpack: (items: Items) => Required<MessageOf<Kind>>,
+): ShortForm {
+  return { kind, pack, unpack };
+}
+
+/** By code. */
+const forms: readonly ShortForm[] = [
+  shortForm(
+    "propose",
+    ({ proposalId, slab, ends }, code) => [code, proposalId, slab, ends],
+    (items) => ({ kind: "propose", proposalId: items[1], slab: items[2], ends: items[3] }),
+  ),
+  shortForm(
+    "proposalAccepted",
+    ({ proposalId, term }, code) => [code, proposalId, term],
+    (items) => ({ kind: "proposalAccepted", proposalId: items[1], term: items[2] }),
+  ),
+  shortForm(
+    "append",
+    ({ writeId, term, lastIndex, hardState, firstIndex, entries }, code) => [
+      code,
+      writeId,
+      term,
+      lastIndex,
+      hardState,
+      firstIndex,
+      entries,
+    ],
+    (items) => ({
+      kind: "append",
+      writeId: items[1],
+      term: items[2],
+      lastIndex: items[3],
+      hardState: items[4],
+      firstIndex: items[5],
+      entries: items[6],
+    }),
+  ),
+  shortForm(
+    "persisted",
+    ({ writeId, term, lastIndex }, code) => [code, writeId, term, lastIndex],
+    (items) => ({ kind: "persisted", writeId: items[1], term: items[2], lastIndex: items[3] }),
+  ),
+  shortForm(
+    "apply",
+    ({ firstIndex, entries, configurations, awaited }, code) => [code, firstIndex, entries, configurations, awaited],
+    (items) => ({
+      kind: "apply",
+      firstIndex: items[1],
+      entries: items[2],
+      configurations: items[3],
+      awaited: items[4],
+    }),
+  ),
+  shortForm(
+    "batchApplied",
+    ({ appliedIndex, appliedTerm, revision, results }, code) => [code, appliedIndex, appliedTerm, revision, results],
+    (items) => ({
+      kind: "batchApplied",
+      appliedIndex: items[1],
+      appliedTerm: items[2],
+      revision: items[3],
+      results: items[4],
+    }),
+  ),
+  shortForm(
+    "readIndex",
+    ({ readId }, code) => [code, readId],
+    (items) => ({ kind: "readIndex", readId: items[1] }),
+  ),
+  shortForm(
+    "readGranted",
+    ({ readId, readIndex }, code) => [code, readId, readIndex],
+    (items) => ({ kind: "readGranted", readId: items[1], readIndex: items[2] }),
+  ),
+];
+
+const codes: ReadonlyMap<string, number> = new Map(forms.map(({ kind }, code) => [kind, code]));
+
+/** For the edges between actors (`MessageForms` in src/actor/edge.ts). */
+export const shortForms = {
+  pack(message: unknown): unknown {
+    const code = codes.get((message as Message).kind);
+    return code === undefined ? message : forms[code]?.pack(message, code);
+  },
+  unpack(packed: unknown): unknown {
+    return Array.isArray(packed) ? forms[packed[0]]?.unpack(packed) : packed;
+  },
+};
