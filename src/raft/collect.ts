@@ -12,6 +12,7 @@ import { takeAppend, takeMessages } from "./log/writes.ts";
 import { leaveWhenDone } from "./members/membership.ts";
 import { beginReadRound } from "./reads/read-index.ts";
 import { notePace } from "./replication/commit-notice.ts";
+import { sendDueRound } from "./replication/heartbeat-request.ts";
 import { replicatedIndex, sendDueAppends } from "./replication/replication.ts";
 import { continueInquiry } from "./set-back/inquiry.ts";
 import type { RaftState } from "./state.ts";
@@ -20,7 +21,7 @@ import type { RaftState } from "./state.ts";
 export interface CollectOptions {
   /** Nobody waits for the state: what is committed may go to it a little later, with what follows. */
   readonly patient: boolean;
-  /** Entries for followers that the quorum does not need may wait. If some do (`hasDeferred`), a turn without this is due soon. */
+  /** What is for followers that the quorum does not need may wait. If any does (`hasDeferred`), a turn without this is due soon. */
   readonly thrifty?: boolean;
 }
 
@@ -33,6 +34,7 @@ const impatient: CollectOptions = { patient: false };
 export function collect(state: RaftState, { patient, thrifty = false }: CollectOptions = impatient): Effects {
   if (state.role === "leader") {
     beginReadRound(state);
+    sendDueRound(state, thrifty);
     sendDueAppends(state, thrifty);
     leaveWhenDone(state);
   }

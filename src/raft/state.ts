@@ -104,6 +104,8 @@ export interface Reads {
   confirming: LeaderRead[];
   /** The last round begun; rises for the life of the process. */
   round: number;
+  /** What that was at the last tick as a leader. */
+  roundAtTick: number;
   /** Reads granted here wait until the state machine has come so far. */
   grantedIndex: LogIndex;
   nextWireId: number;
@@ -325,7 +327,7 @@ export function createRaft(options: RaftOptions, boot: RaftBoot): RaftState {
       held: [],
     },
     applying: { chunks: [], bytes: 0, changes: [], awaitedFrom: 0, read: [] },
-    reads: { local: [], confirming: [], round: 0, grantedIndex: 0, nextWireId },
+    reads: { local: [], confirming: [], round: 0, roundAtTick: 0, grantedIndex: 0, nextWireId },
     forwarded: [],
     takenForwards: { term: 0, lastIds: new Map() },
     outbox: createOutbox(),

@@ -59,6 +59,7 @@ function tickLeader(state: RaftState): void {
   state.heartbeatElapsedTicks += 1;
   state.electionElapsedTicks += 1;
   tickPace(state);
+  state.reads.roundAtTick = state.reads.round;
   for (const progress of state.progress) if (progress.id !== state.id) progress.quietTicks += 1;
   const isTimeout = state.electionElapsedTicks >= options.electionTimeoutTicks;
   if (options.checkQuorum === "eachTick" || isTimeout) {
@@ -80,7 +81,8 @@ function tickLeader(state: RaftState): void {
   state.heartbeatElapsedTicks = 0;
   for (const progress of state.progress) progress.mayRetry = true;
   beginLeaseRound(state);
-  if (!beginReadRound(state)) broadcastHeartbeat(state);
+  beginReadRound(state);
+  broadcastHeartbeat(state);
 }
 
 /** Has a quorum been heard since the last check, or, when it is checked each tick, within an election timeout? */

@@ -22,6 +22,7 @@ const sometimes = [
   "a state lagged behind its log",
   "entries were read back from disk",
   "entries gathered for a spare",
+  "a round for reads left out a spare",
   "a learner was promoted",
   "a member was removed",
   "a leader was removed",

@@ -68,12 +68,6 @@ export const knownSurvivors: readonly KnownSurvivor[] = [
     why: "timeouts are spread a little worse",
   },
   {
-    file: "raft/reads/read-index",
-    before: "if (granted > 0)",
-    after: "if (granted >= 0)",
-    why: "none are taken out then",
-  },
-  {
     file: "raft/members/removal",
     before: 'if (state.role === "leader" || !knowsItselfIn || notice.appliedIndex < state.log.appliedIndex)',
     after: 'if (state.role === "leader" || !knowsItselfIn || notice.appliedIndex <= state.log.appliedIndex)',

@@ -60,7 +60,7 @@ export type RaftActorInput =
   | { readonly kind: "deferralOver" }
   | { readonly kind: "tick" };
 
-/** The longest that entries wait for a follower which the quorum does not need, in milliseconds. */
+/** The longest that entries or a round for reads wait for a follower which the quorum does not need, in milliseconds. */
 export const deferralMs = 20;
 
 /** A message to a peer's core; `entries` are those of an AppendEntries, packed. */
@@ -89,7 +89,7 @@ export interface RaftActorEffects {
   readonly notes: string[];
   /** Who there is to be connected with, when that has changed. */
   peers: Configuration | null;
-  /** Entries wait for a follower from now on: answered by `deferralOver` after `deferralMs`. */
+  /** Something waits for a follower from now on: answered by `deferralOver` after `deferralMs`. */
   beginsDeferral: boolean;
 }
 

@@ -7,7 +7,7 @@
 import { unreachable } from "../../errors/assert.ts";
 import { collect } from "../../raft/collect.ts";
 import { speaksFor } from "../../raft/members/incarnation.ts";
-import { hasDeferred } from "../../raft/replication/replication.ts";
+import { hasDeferred } from "../../raft/replication/thrift.ts";
 import { step } from "../../raft/step.ts";
 import { applyEffects } from "./apply-effects.ts";
 import { onIngress } from "./from-ingress.ts";

@@ -17,7 +17,6 @@ import { quorumReached, quorumVote } from "../members/quorum.ts";
 import type { LeaseReadRequest, ReadIndexRequest, ReadIndexResponse } from "../message.ts";
 import { hasCommittedInTerm, progressOfMember } from "../replication/commit.ts";
 import { expectCommit } from "../replication/commit-notice.ts";
-import { broadcastHeartbeat } from "../replication/heartbeat-request.ts";
 import { send } from "../replication/send.ts";
 import type { LeaderRead, LocalRead, RaftState } from "../state.ts";
 import type { LogIndex, NodeId } from "../types.ts";
@@ -109,11 +108,11 @@ export function takeOverReads(state: RaftState): void {
 
 /**
  * Begins one round for all reads that wait for one. Once a turn, after all of its inputs, and before the heartbeats of a tick,
- * which are as good. True if heartbeats have left for it.
+ * which are as good. The next heartbeats carry it.
  */
-export function beginReadRound(state: RaftState): boolean {
+export function beginReadRound(state: RaftState): void {
   const { reads } = state;
-  if (reads.confirming.at(-1)?.round !== 0 || !hasCommittedInTerm(state)) return false;
+  if (reads.confirming.at(-1)?.round !== 0 || !hasCommittedInTerm(state)) return;
   reads.round += 1;
   for (let position = reads.confirming.length - 1; position >= 0; position -= 1) {
     const read = reads.confirming[position];
@@ -124,9 +123,6 @@ export function beginReadRound(state: RaftState): boolean {
   const own = progressOfMember(state, state.id);
   if (own !== undefined) own.ackedRound = reads.round;
   grantConfirmed(state);
-  if (reads.confirming.length === 0) return false;
-  broadcastHeartbeat(state);
-  return true;
 }
 
 /** Grants all reads whose round a quorum has answered, its own answer included (dissertation §6.4, step 2). */
@@ -140,7 +136,9 @@ export function grantConfirmed(state: RaftState): void {
     grant(state, read);
     granted += 1;
   }
-  if (granted > 0) confirming.splice(0, granted);
+  if (granted === 0) return;
+  confirming.splice(0, granted);
+  for (const progress of state.progress) progress.isReadSpare = progress.ackedRound < round;
 }
 
 /** The question came in the present term, or `settleTerm` would have kept it from here. */

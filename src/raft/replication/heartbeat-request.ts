@@ -4,7 +4,9 @@
  */
 
 import type { RaftState } from "../state.ts";
+import type { Progress } from "./progress.ts";
 import { send } from "./send.ts";
+import { lacksRound, mayDeferRound } from "./thrift.ts";
 
 /**
  * Is it time for the next heartbeat? A follower that needs none to learn anything still needs signs of life, but fewer. Whoever
@@ -34,22 +36,24 @@ function isIdle({ id, progress, log, reads, options }: RaftState): boolean {
   });
 }
 
-/** Sends one to every member, with the newest round that confirms reads or carries a lease. */
 export function broadcastHeartbeat(state: RaftState): void {
-  const { reads, log } = state;
+  for (const progress of state.progress) if (progress.id !== state.id) sendHeartbeat(state, progress);
+}
+
+/** Sends the round that reads wait for to those who lack it. If `thrifty`, spares go on lacking it. */
+export function sendDueRound(state: RaftState, thrifty: boolean): void {
+  for (const progress of state.progress) {
+    if (lacksRound(state, progress) && !(thrifty && mayDeferRound(state, progress))) sendHeartbeat(state, progress);
+  }
+}
+
+/** With the newest round that confirms reads or carries a lease. */
+function sendHeartbeat(state: RaftState, progress: Progress): void {
+  const { id, currentTerm: term, reads, log } = state;
   const isAnswerOfUse = reads.confirming.length > 0 || state.lease !== null;
   const readRound = isAnswerOfUse ? reads.round : 0;
-  for (const progress of state.progress) {
-    if (progress.id === state.id) continue;
-    const leaderCommit = Math.min(progress.matchIndex, log.commitIndex);
-    progress.sentCommit = Math.max(progress.sentCommit, leaderCommit);
-    send(state, {
-      kind: "heartbeatRequest",
-      from: state.id,
-      to: progress.id,
-      term: state.currentTerm,
-      leaderCommit,
-      readRound,
-    });
-  }
+  const leaderCommit = Math.min(progress.matchIndex, log.commitIndex);
+  progress.sentCommit = Math.max(progress.sentCommit, leaderCommit);
+  progress.sentRound = Math.max(progress.sentRound, readRound);
+  send(state, { kind: "heartbeatRequest", from: id, to: progress.id, term, leaderCommit, readRound });
 }

@@ -54,6 +54,10 @@ export interface Progress {
   awaitedFrom: LogIndex;
   /** The highest read round that the member has confirmed in this term. */
   ackedRound: number;
+  /** The highest one that it was sent. */
+  sentRound: number;
+  /** The last reads were confirmed without it (`thrift.ts`). */
+  isReadSpare: boolean;
 }
 
 /** The member has said something, or is given the time to. */
@@ -88,6 +92,8 @@ export function createProgress(
     due: "no",
     awaitedFrom: 0,
     ackedRound: 0,
+    sentRound: 0,
+    isReadSpare: false,
   };
 }
 

@@ -29,11 +29,6 @@ export function sendDueAppends(state: RaftState, thrifty = false): void {
   }
 }
 
-/** After a turn: has it left entries for a later one? */
-export function hasDeferred({ progress }: RaftState): boolean {
-  return progress.some(({ due }) => due !== "no");
-}
-
 /** Up to where this node has nothing to send to any member that answers. Of a follower, that is its whole log. */
 export function replicatedIndex({ progress, log }: RaftState): LogIndex {
   let index = log.lastIndex;

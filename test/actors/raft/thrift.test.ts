@@ -92,3 +92,64 @@ describe("a busy leader whose commits need only n2", () => {
     expect(sent()).to.equal("n2:1 n3:1");
   });
 });
+
+describe("a leader with many reads that only n2 has to confirm", () => {
+  let raft: SteppedRaft;
+  let readId = 0;
+
+  const envelope = (from: string) => ({ from, to: "n1", term: raft.core.currentTerm });
+  const ask = () => raft.turn({ kind: "fromIngress", message: { kind: "readIndex", readId: ++readId } });
+  const confirm = (from: string, readRound = raft.core.reads.round) =>
+    raft.hear({ kind: "heartbeatResponse", ...envelope(from), readRound });
+  const isGranted = () => raft.toIngress.flat().some((each) => each.kind === "readGranted" && each.readId === readId);
+  /** Who has got heartbeats since the last call. */
+  const asked = () => raft.toPeers.splice(0).flatMap(({ kind, to }) => (kind === "heartbeatRequest" ? [to] : []));
+
+  beforeEach(async () => {
+    raft = await SteppedRaft.start(snapshotAt(5));
+    await raft.elect();
+    await raft.hear({ kind: "appendEntriesMatched", ...envelope("n2"), matchIndex: raft.core.log.lastIndex });
+    for (let reads = 0; reads < 4; reads += 1) {
+      await ask();
+      await confirm("n2");
+    }
+    asked();
+    await ask();
+  });
+
+  it("does not ask n3", async () => {
+    expect(isGranted()).to.equal(false);
+    await confirm("n2");
+    expect(isGranted()).to.equal(true);
+    await raft.turn({ kind: "deferralOver" });
+    expect(asked()).to.deep.equal(["n2"]);
+  });
+
+  it("asks n3 after one deferral when n2 falls silent, and at once from then on", async () => {
+    expect(raft.state.isDeferring).to.equal(true);
+    await raft.turn({ kind: "deferralOver" });
+    expect(asked()).to.deep.equal(["n2", "n3"]);
+    await confirm("n3");
+    expect(isGranted()).to.equal(true);
+    await ask();
+    expect(asked()).to.deep.equal(["n3"]);
+  });
+
+  it("does not take an earlier answer of n3 for the round that it was not sent", async () => {
+    await confirm("n3", raft.core.reads.round - 1);
+    expect(isGranted()).to.equal(false);
+  });
+
+  it("asks n3 at once when the connection of n2 is reset", async () => {
+    await raft.turn({ kind: "peerDisconnected", peer: "n2" });
+    expect(asked()).to.deep.equal(["n2", "n3"]);
+  });
+
+  it("sends both the heartbeat of a tick, and the next round", async () => {
+    asked();
+    await raft.turn({ kind: "tick" });
+    await confirm("n2");
+    await ask();
+    expect(asked()).to.deep.equal(["n2", "n3", "n2", "n3"]);
+  });
+});

@@ -11,6 +11,7 @@ import { isJoint } from "../../../src/raft/members/configuration.ts";
 import type { Message } from "../../../src/raft/message.ts";
 import { isVoteBound } from "../../../src/raft/reads/lease.ts";
 import { inflightMessages } from "../../../src/raft/replication/inflights.ts";
+import { lacksRound } from "../../../src/raft/replication/thrift.ts";
 import type { RaftState } from "../../../src/raft/state.ts";
 import type { Configuration, EntryId } from "../../../src/raft/types.ts";
 import type { Machine } from "../machine.ts";
@@ -120,11 +121,13 @@ export class RaftWatch {
     if (log.appliedIndex !== before.appliedIndex) trace.note("apply", id, "index", log.appliedIndex);
   }
 
-  #cover({ role, leavingIndex }: RaftState, before: Before, effects: RaftActorEffects): void {
+  #cover(core: RaftState, before: Before, effects: RaftActorEffects): void {
+    const { role, leavingIndex, progress } = core;
     const { coverage } = this.#world;
     if (effects.toLog.some(({ kind }) => kind === "compact")) coverage.sometimes("a log was compacted");
     if (effects.toIngress.some(({ kind }) => kind === "proposalRefused")) coverage.sometimes("a proposal was refused");
-    if (effects.beginsDeferral) coverage.sometimes("entries gathered for a spare");
+    if (progress.some(({ due }) => due !== "no")) coverage.sometimes("entries gathered for a spare");
+    if (progress.some((each) => lacksRound(core, each))) coverage.sometimes("a round for reads left out a spare");
     if (role === "leader" && leavingIndex > 0) coverage.sometimes("a leader was removed");
     if (before.transferee !== null && role !== "leader") coverage.sometimes("leadership was transferred");
   }
