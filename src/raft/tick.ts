@@ -10,6 +10,7 @@ import { quorumVote } from "./members/quorum.ts";
 import { note } from "./note.ts";
 import { beginLeaseRound, isVoteBound } from "./reads/lease.ts";
 import { beginReadRound, tickReads } from "./reads/read-index.ts";
+import { progressOfMember } from "./replication/commit.ts";
 import { tickPace } from "./replication/commit-notice.ts";
 import { broadcastHeartbeat, hastenHeartbeat, isHeartbeatDue } from "./replication/heartbeat-request.ts";
 import { tickStall } from "./replication/stall.ts";
@@ -32,6 +33,8 @@ export function onTick(state: RaftState): void {
 export function onPeerDisconnected(state: RaftState, peer: NodeId): void {
   hastenHeartbeat(state);
   forgetSpares(state);
+  const progress = progressOfMember(state, peer);
+  if (progress !== undefined) progress.isDisconnected = true;
   // Its followers are bound by their word: who would ask them early is not answered.
   if (state.role !== "follower" || peer !== state.leaderId || state.lease !== null) return;
   if (state.configuration.voters.includes(state.id)) expectNewLeader(state);

@@ -52,13 +52,17 @@ export function progressOfMember(state: RaftState, nodeId: NodeId): Progress | u
   return state.progress.find((progress) => progress.id === nodeId);
 }
 
-/** The voter, heard lately, whose log reaches furthest: the best to lead next. */
+/** The voter, heard lately, whose log reaches furthest: the best to lead next. Disconnected ones come last. */
 export function furthestFollower(state: RaftState): Progress | null {
   let furthest: Progress | null = null;
   for (const progress of state.progress) {
-    const { id, matchIndex, recentActive } = progress;
+    const { id, recentActive } = progress;
     if (id === state.id || !recentActive || !state.configuration.voters.includes(id)) continue;
-    if (furthest === null || matchIndex > furthest.matchIndex) furthest = progress;
+    if (furthest === null || isBetterSuccessor(progress, furthest)) furthest = progress;
   }
   return furthest;
+}
+
+function isBetterSuccessor(one: Progress, other: Progress): boolean {
+  return one.isDisconnected === other.isDisconnected ? one.matchIndex > other.matchIndex : other.isDisconnected;
 }

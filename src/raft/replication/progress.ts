@@ -44,6 +44,8 @@ export interface Progress {
   recentActive: boolean;
   /** Since it was heard last, or since it is counted. */
   quietTicks: number;
+  /** Its connection was reset, and it has said nothing since: its process has probably ended. */
+  isDisconnected: boolean;
   /** A probe is out, or the window is full: nothing until an answer, of whatever kind. */
   paused: boolean;
   /** A heartbeat was due since the last append was tried anew: then the next answer lets it be. */
@@ -64,6 +66,7 @@ export interface Progress {
 export function markHeard(progress: Progress): void {
   progress.recentActive = true;
   progress.quietTicks = 0;
+  progress.isDisconnected = false;
 }
 
 export function createProgress(
@@ -86,6 +89,7 @@ export function createProgress(
     installing: false,
     recentActive: false,
     quietTicks: 0,
+    isDisconnected: false,
     paused: false,
     mayRetry: true,
     inflights: createInflights(window),
