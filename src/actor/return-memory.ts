@@ -9,9 +9,11 @@
  *
  * The heap has grown under the load, too, and shrinks with a collection. So there are two after each load, whatever buffers
  * are left. The part for new objects only shrinks when V8 has seen few of them for 5 s (`kLowAllocationThroughput`), and it
- * looks back to the last collection: so the first prepares the second.
+ * looks back to the last collection: so the first prepares the second. Neither is made where a light load has left
+ * little to give back: one costs as much as a thread's rest does in many seconds.
  */
 
+import { getHeapSpaceStatistics, getHeapStatistics } from "node:v8";
 import { MessageChannel, type MessagePort } from "node:worker_threads";
 
 const mebibyte = 1024 * 1024;
@@ -23,6 +25,8 @@ const busyShareMax = 0.2;
 const restingShareMax = 0.05;
 /** After how many resting periods in a row. Two of them last longer than V8 looks back. */
 const fullCollections: readonly number[] = [1, 3];
+/** Less is not worth a collection. */
+const surplusBytesMin = 12 * mebibyte;
 
 /** `full`: whatever there is. `buffers`: if more than 8 MiB of them have come since the last one. */
 export type Collection = "full" | "buffers" | "none";
@@ -40,20 +44,52 @@ const pressureBytes: Readonly<Record<Exclude<Collection, "none">, number>> = {
 export function returnMemory(onlyAfterLoads: boolean): NodeJS.Timeout {
   const closed = closedPort();
   let since = performance.eventLoopUtilization();
-  let restingPeriods = 0;
+  const schedule = new CollectionSchedule(onlyAfterLoads);
   const timer = setInterval(() => {
     const { utilization } = performance.eventLoopUtilization(since);
     since = performance.eventLoopUtilization();
-    restingPeriods = utilization <= restingShareMax ? restingPeriods + 1 : 0;
-    beginCollection(closed, collectionDue(restingPeriods, utilization, onlyAfterLoads));
+    beginCollection(closed, schedule.onPeriod(utilization, heldMemory()));
   }, periodMs);
   return timer.unref();
 }
 
-/** For a thread that was busy for that share of the last period, and has rested for so many in a row. */
-export function collectionDue(restingPeriods: number, share: number, onlyAfterLoads: boolean): Collection {
-  if (fullCollections.includes(restingPeriods)) return "full";
-  return share <= busyShareMax && !onlyAfterLoads ? "buffers" : "none";
+export interface HeldMemory {
+  /** The part of the heap for new objects. */
+  readonly youngBytes: number;
+  /** The rest of the heap, and buffers. */
+  readonly otherBytes: number;
+}
+
+function heldMemory(): HeldMemory {
+  const heap = getHeapStatistics();
+  const youngBytes = getHeapSpaceStatistics().find((space) => space.space_name === "new_space")?.space_size ?? 0;
+  return { youngBytes, otherBytes: heap.total_heap_size - youngBytes + heap.external_memory };
+}
+
+export class CollectionSchedule {
+  readonly #onlyAfterLoads: boolean;
+  /** In a row. */
+  #restingPeriods = 0;
+  /** The least `otherBytes` since a full collection that no load has disturbed. */
+  #neededBytes = 0;
+  /** Whether the last period began with a full collection. */
+  #isCollected = false;
+
+  constructor(onlyAfterLoads: boolean) {
+    this.#onlyAfterLoads = onlyAfterLoads;
+  }
+
+  /** What is due for a thread that was busy for that share of the last period. */
+  onPeriod(share: number, { youngBytes, otherBytes }: HeldMemory): Collection {
+    const isResting = share <= restingShareMax;
+    this.#restingPeriods = isResting ? this.#restingPeriods + 1 : 0;
+    if (this.#isCollected && isResting) this.#neededBytes = otherBytes;
+    this.#neededBytes = Math.min(this.#neededBytes, otherBytes);
+    const surplusBytes = youngBytes + otherBytes - this.#neededBytes;
+    this.#isCollected = fullCollections.includes(this.#restingPeriods) && surplusBytes >= surplusBytesMin;
+    if (this.#isCollected) return "full";
+    return share <= busyShareMax && !this.#onlyAfterLoads ? "buffers" : "none";
+  }
 }
 
 /** `closed`: see `closedPort`. */

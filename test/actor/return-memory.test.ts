@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { beginCollection, closedPort, collectionDue } from "../../src/actor/return-memory.ts";
+import { beginCollection, CollectionSchedule, closedPort } from "../../src/actor/return-memory.ts";
 import { collectGarbage } from "../support/garbage.ts";
 
 describe("memory that is given back", () => {
@@ -20,18 +20,26 @@ describe("memory that is given back", () => {
   });
 
   it("is asked for twice after a load, and by threads other than raft's also while they have little to do", () => {
-    const periods = [
-      [0, 0.5],
-      [0, 0.1],
-      [1, 0.01],
-      [2, 0.01],
-      [3, 0.01],
-      [4, 0.01],
-    ] as const;
-    const due = (onlyAfterLoads: boolean): string[] =>
-      periods.map(([resting, share]) => collectionDue(resting, share, onlyAfterLoads));
-    expect(due(false)).to.deep.equal(["none", "buffers", "full", "buffers", "full", "buffers"]);
-    expect(due(true)).to.deep.equal(["none", "none", "full", "none", "full", "none"]);
+    const periods = [0.5, 0.1, 0.01, 0.01, 0.01, 0.01].map((share) => [share, 32, 20]);
+    expect(due(periods, false)).to.equal("none buffers full buffers full buffers");
+    expect(due(periods, true)).to.equal("none none full none full none");
+  });
+
+  it("is not asked for after a load that has left little, but once such loads add up", () => {
+    const load = (left: number) => [
+      [0.5, 2, left],
+      [0, 2, left],
+    ];
+    const periods = [...load(50), [0, 2, 20], ...load(24), ...load(32)];
+    expect(due(periods, true)).to.equal("none full none none none none full");
+  });
+
+  it("is asked for after a load that began right after a collection", () => {
+    const load = [
+      [0.5, 2, 50],
+      [0, 2, 50],
+    ];
+    expect(due([...load, ...load], true)).to.equal("none full none full");
   });
 
   it("what makes V8 do so is gone at once", () => {
@@ -41,6 +49,16 @@ describe("memory that is given back", () => {
     expect(process.memoryUsage().arrayBuffers - arrayBuffers).to.be.lessThan(1024 * 1024);
   });
 });
+
+/** Of each period: the share that was busy, the MiB for new objects, and the other MiB. */
+function due(periods: number[][], onlyAfterLoads: boolean): string {
+  const schedule = new CollectionSchedule(onlyAfterLoads);
+  return periods
+    .map(([share = 0, young = 0, other = 0]) =>
+      schedule.onPeriod(share, { youngBytes: young << 20, otherBytes: other << 20 }),
+    )
+    .join(" ");
+}
 
 /** Resolves once all of so many MiB have been collected. */
 function letGoOf(mebibytes: number): Promise<void> {
