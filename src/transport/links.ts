@@ -37,7 +37,7 @@ interface Claim {
 }
 
 /** How often established connections are looked after. */
-const tickIntervalMs = 250;
+const tickIntervalMs = 500;
 
 export class Links {
   readonly counters: LinkCounters = noCounts();

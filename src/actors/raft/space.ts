@@ -58,6 +58,8 @@ export function onSpaceNotice(
 
 export function tickSpace(state: RaftActorState, effects: RaftActorEffects): void {
   const { space } = state;
+  const isAnyShort = space.own !== "ample" || space.heard.size > 0 || space.said !== null;
+  if (!isAnyShort) return;
   space.ticksSinceSaid += 1;
   for (const [id, word] of space.heard) {
     word.ticksLeft -= 1;
