@@ -7,10 +7,9 @@
  * beside the thread's work, when the buffers outside its heap have grown by 64 MiB since the last one. A large buffer that
  * is made and given up at once brings them there. Nobody writes to it, so it takes no memory.
  *
- * The heap has grown under the load, too, and shrinks with a collection. So there are two after each load, whatever buffers
- * are left. The part for new objects only shrinks when V8 has seen few of them for 5 s (`kLowAllocationThroughput`), and it
- * looks back to the last collection: so the first prepares the second. Neither is made where a light load has left
- * little to give back: one costs as much as a thread's rest does in many seconds.
+ * The heap has grown under the load, too, and shrinks with a collection. So there are up to two full ones after a load. The
+ * part for new objects only shrinks when V8 has seen few of them for 5 s (`kLowAllocationThroughput`), and it looks back to
+ * the last collection: so the first prepares the second. Each is left out if the thread holds little more than its least.
  */
 
 import { getHeapSpaceStatistics, getHeapStatistics } from "node:v8";
@@ -70,10 +69,10 @@ export class CollectionSchedule {
   readonly #onlyAfterLoads: boolean;
   /** In a row. */
   #restingPeriods = 0;
-  /** The least `otherBytes` since a full collection that no load has disturbed. */
-  #neededBytes = 0;
-  /** Whether the last period began with a full collection. */
-  #isCollected = false;
+  /** The least `otherBytes` ever: what has outlived one collection may be garbage at the next. */
+  #leastBytes = Number.POSITIVE_INFINITY;
+  /** Whether a rest has had all its collections. Before that, even the least may be mostly garbage. */
+  #hasRested = false;
 
   constructor(onlyAfterLoads: boolean) {
     this.#onlyAfterLoads = onlyAfterLoads;
@@ -81,13 +80,11 @@ export class CollectionSchedule {
 
   /** What is due for a thread that was busy for that share of the last period. */
   onPeriod(share: number, { youngBytes, otherBytes }: HeldMemory): Collection {
-    const isResting = share <= restingShareMax;
-    this.#restingPeriods = isResting ? this.#restingPeriods + 1 : 0;
-    if (this.#isCollected && isResting) this.#neededBytes = otherBytes;
-    this.#neededBytes = Math.min(this.#neededBytes, otherBytes);
-    const surplusBytes = youngBytes + otherBytes - this.#neededBytes;
-    this.#isCollected = fullCollections.includes(this.#restingPeriods) && surplusBytes >= surplusBytesMin;
-    if (this.#isCollected) return "full";
+    this.#restingPeriods = share <= restingShareMax ? this.#restingPeriods + 1 : 0;
+    this.#hasRested ||= this.#restingPeriods > Math.max(...fullCollections);
+    this.#leastBytes = Math.min(this.#leastBytes, otherBytes);
+    const hasSurplus = !this.#hasRested || youngBytes + otherBytes - this.#leastBytes >= surplusBytesMin;
+    if (hasSurplus && fullCollections.includes(this.#restingPeriods)) return "full";
     return share <= busyShareMax && !this.#onlyAfterLoads ? "buffers" : "none";
   }
 }

@@ -26,20 +26,13 @@ describe("memory that is given back", () => {
   });
 
   it("is not asked for after a load that has left little, but once such loads add up", () => {
-    const load = (left: number) => [
-      [0.5, 2, left],
-      [0, 2, left],
-    ];
-    const periods = [...load(50), [0, 2, 20], ...load(24), ...load(32)];
-    expect(due(periods, true)).to.equal("none full none none none none full");
+    const periods = [...rest(4, 20), [0.5, 2, 24], ...rest(1, 24), [0.5, 2, 32], ...rest(1, 32)];
+    expect(due(periods, true)).to.equal("full none full none none none none full");
   });
 
-  it("is asked for after a load that began right after a collection", () => {
-    const load = [
-      [0.5, 2, 50],
-      [0, 2, 50],
-    ];
-    expect(due([...load, ...load], true)).to.equal("none full none full");
+  it("is asked for again if much has outlived the first collection, as the buffers of a slow client do", () => {
+    const periods = [...rest(4, 20), [0.5, 2, 170], ...rest(3, 170)];
+    expect(due(periods, true)).to.equal("full none full none none full none full");
   });
 
   it("what makes V8 do so is gone at once", () => {
@@ -49,6 +42,10 @@ describe("memory that is given back", () => {
     expect(process.memoryUsage().arrayBuffers - arrayBuffers).to.be.lessThan(1024 * 1024);
   });
 });
+
+function rest(periods: number, mebibytes: number): number[][] {
+  return Array.from({ length: periods }, () => [0, 2, mebibytes]);
+}
 
 /** Of each period: the share that was busy, the MiB for new objects, and the other MiB. */
 function due(periods: number[][], onlyAfterLoads: boolean): string {
