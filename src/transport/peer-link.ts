@@ -13,6 +13,9 @@ import type { LinkContext } from "./link-context.ts";
 import { wayOf } from "./peer-tls.ts";
 import type { LogLevel } from "./quiet-log.ts";
 
+/** Timers may fire a little early by the clock. Without this, a ping would then wait for a whole tick more. */
+const timerSlackMs = 5;
+
 type LinkState =
   /** `queue` waits for the hello's answer; `abort` gives up. */
   | { readonly kind: "dialing"; readonly abort: AbortController; readonly queue: Uint8Array[]; queuedBytes: number }
@@ -154,7 +157,7 @@ export class PeerLink {
     const { linkDeadMs, pingIntervalMs } = this.#context.limits;
     if (state.silentSinceMs !== null && nowMs - state.silentSinceMs >= linkDeadMs) {
       this.#onSilent(state.socket);
-    } else if (nowMs - state.pingedAtMs >= pingIntervalMs) {
+    } else if (nowMs - state.pingedAtMs >= pingIntervalMs - timerSlackMs) {
       this.#ping(state, nowMs);
     }
   }
