@@ -54,7 +54,7 @@ export type RaftActorInput =
   | { readonly kind: "snapshotSent"; readonly to: NodeId; readonly transfer: number; readonly delivered: boolean }
   /** Where others reach this node: known later than the rest when a port was left to the system. */
   | { readonly kind: "addressed"; readonly advertised: AdvertisedAddresses }
-  /** Hand leadership to the most up-to-date voter: this node is about to stop. */
+  /** Hand leadership to the best successor: this node is about to stop. */
   | { readonly kind: "handOver" }
   /** See `RaftActorEffects.beginsDeferral`. */
   | { readonly kind: "deferralOver" }

@@ -5,7 +5,7 @@
 
 import type { ProposalRefusal } from "../message.ts";
 import { appendConfiguration, appendNoop } from "../replication/append-own.ts";
-import { advanceCommit, furthestFollower, hasCommittedInTerm, progressOfMember } from "../replication/commit.ts";
+import { advanceCommit, bestSuccessor, hasCommittedInTerm, progressOfMember } from "../replication/commit.ts";
 import { createProgress, makeDue, type Progress } from "../replication/progress.ts";
 import { sendDueAppends } from "../replication/replication.ts";
 import { send } from "../replication/send.ts";
@@ -141,12 +141,12 @@ function beginLeaving(state: RaftState): void {
   state.farewellIndex = state.log.lastIndex;
 }
 
-/** Steps down when those that remain can do without this leader, and lets the one furthest on begin at once. */
+/** Steps down when those that remain can do without this leader, and lets the best successor begin at once. */
 export function leaveWhenDone(state: RaftState): void {
   if (state.leavingIndex === 0 || state.log.commitIndex < state.leavingIndex) return;
   sendDueAppends(state);
   const { id, currentTerm: term } = state;
-  const successor = furthestFollower(state);
+  const successor = bestSuccessor(state);
   if (successor !== null) send(state, { kind: "timeoutNowRequest", from: id, to: successor.id, term });
   becomeFollower(state, term, null);
 }

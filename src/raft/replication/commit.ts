@@ -52,17 +52,19 @@ export function progressOfMember(state: RaftState, nodeId: NodeId): Progress | u
   return state.progress.find((progress) => progress.id === nodeId);
 }
 
-/** The voter, heard lately, whose log reaches furthest: the best to lead next. Disconnected ones come last. */
-export function furthestFollower(state: RaftState): Progress | null {
+/** The voter, heard lately, whose log reaches furthest. */
+export function furthestFollower(state: RaftState, among: readonly Progress[] = state.progress): Progress | null {
   let furthest: Progress | null = null;
-  for (const progress of state.progress) {
-    const { id, recentActive } = progress;
+  for (const progress of among) {
+    const { id, matchIndex, recentActive } = progress;
     if (id === state.id || !recentActive || !state.configuration.voters.includes(id)) continue;
-    if (furthest === null || isBetterSuccessor(progress, furthest)) furthest = progress;
+    if (furthest === null || matchIndex > furthest.matchIndex) furthest = progress;
   }
   return furthest;
 }
 
-function isBetterSuccessor(one: Progress, other: Progress): boolean {
-  return one.isDisconnected === other.isDisconnected ? one.matchIndex > other.matchIndex : other.isDisconnected;
+/** The best to lead next: the furthest of those that are connected, or else of all. */
+export function bestSuccessor(state: RaftState): Progress | null {
+  const connected = state.progress.filter(({ isDisconnected }) => !isDisconnected);
+  return furthestFollower(state, connected) ?? furthestFollower(state);
 }

@@ -1,14 +1,14 @@
 /**
  * @module
  * A leader whose own disk or state machine stands still while its followers go on: it must not go on
- * heartbeating over a dead disk. It hands over to the most up-to-date voter, else steps down.
+ * heartbeating over a dead disk. It hands over to the best successor, else steps down.
  */
 
 import { beginTransfer } from "../members/transfer.ts";
 import { note } from "../note.ts";
 import { becomeFollower } from "../role.ts";
 import { noStall, type RaftState } from "../state.ts";
-import { furthestFollower, isApplyBehind } from "./commit.ts";
+import { bestSuccessor, furthestFollower, isApplyBehind } from "./commit.ts";
 
 /** Election timeouts that the standstill may last. */
 const timeoutsMax = 2;
@@ -30,7 +30,7 @@ export function tickStall(state: RaftState): void {
   }
   stall.stalledTicks += 1;
   if (stall.stalledTicks < timeoutsMax * options.electionTimeoutTicks) return;
-  const successor = furthestFollower(state);
+  const successor = bestSuccessor(state);
   if (successor === null || successor.matchIndex <= stall.followerMatchIndex) return;
   if (stall.transferTried) {
     note(state, "leads no more: its disk or its state stands still, and nobody has taken over");
