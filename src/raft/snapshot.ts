@@ -12,6 +12,7 @@ import { termAt } from "./log/term-runs.ts";
 import { uncoverPendingWrites } from "./log/writes.ts";
 import { switchConfiguration } from "./members/membership.ts";
 import type { InstallSnapshotRequest } from "./message.ts";
+import { note } from "./note.ts";
 import { acknowledge, acknowledgeSnapshot, noneAcknowledged } from "./replication/acknowledge.ts";
 import { hearLeader } from "./replication/append-entries.ts";
 import { followCommit, progressOfMember } from "./replication/commit.ts";
@@ -93,6 +94,7 @@ export function onSnapshotSent(state: RaftState, to: NodeId, delivered: boolean)
   if (delivered) {
     becomeInstalling(progress);
   } else {
+    note(state, `probes the log of ${to}: the snapshot has not arrived`);
     progress.pendingSnapshot = 0;
     becomeProbe(progress);
   }

@@ -24,6 +24,7 @@ import { answerRemoved, onRemovalNotice } from "./members/removal.ts";
 import { onTransferLeadership, onTransferRequest } from "./members/transfer.ts";
 import type { Message } from "./message.ts";
 import { isOfCampaign } from "./message-traits.ts";
+import { note } from "./note.ts";
 import { onForwardedProposal, onForwardedProposalRefused, onPropose } from "./proposal.ts";
 import { onClock } from "./reads/lease.ts";
 import {
@@ -168,5 +169,7 @@ function onPersisted(state: RaftState, input: Extract<Input, { kind: "persisted"
 function onPeerUnreachable(state: RaftState, peer: NodeId): void {
   hastenHeartbeat(state);
   const progress = progressOfMember(state, peer);
-  if (progress?.kind === "replicate") becomeProbe(progress);
+  if (progress?.kind !== "replicate") return;
+  note(state, `probes the log of ${peer}: a message to it may be lost`);
+  becomeProbe(progress);
 }

@@ -4,6 +4,7 @@
  */
 
 import type { ProposalRefusal } from "../message.ts";
+import { note } from "../note.ts";
 import { appendConfiguration, appendNoop } from "../replication/append-own.ts";
 import { advanceCommit, bestSuccessor, hasCommittedInTerm, progressOfMember } from "../replication/commit.ts";
 import { createProgress, makeDue, type Progress } from "../replication/progress.ts";
@@ -38,6 +39,7 @@ export function switchConfiguration(state: RaftState, configuration: Configurati
     advanceCommit(state);
     if (state.transferee !== null && !isVoter(configuration, state.transferee)) state.transferee = null;
   } else if (state.role !== "follower" && !votes) {
+    note(state, "campaigns no more: it is no voter");
     becomeFollower(state, state.currentTerm, null);
   }
 }
@@ -148,5 +150,6 @@ export function leaveWhenDone(state: RaftState): void {
   const { id, currentTerm: term } = state;
   const successor = bestSuccessor(state);
   if (successor !== null) send(state, { kind: "timeoutNowRequest", from: id, to: successor.id, term });
+  note(state, "leads no more: it is no voter, and the others have committed without it");
   becomeFollower(state, term, null);
 }

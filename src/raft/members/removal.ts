@@ -6,6 +6,7 @@
 
 import type { Message, RemovalNotice } from "../message.ts";
 import { asksAsMember } from "../message-traits.ts";
+import { note } from "../note.ts";
 import { send } from "../replication/send.ts";
 import { becomeFollower, forgetLeader } from "../role.ts";
 import type { RaftState } from "../state.ts";
@@ -47,7 +48,9 @@ export function onRemovalNotice(state: RaftState, notice: RemovalNotice): void {
   const knowsItselfIn = state.configuration.members[state.id] !== undefined || mayBeNeeded(state);
   if (state.role === "leader" || !knowsItselfIn || notice.appliedIndex < state.log.appliedIndex) return;
   state.removalNoticeIndex = Math.max(state.removalNoticeIndex, notice.appliedIndex);
-  if (state.role !== "follower") becomeFollower(state, state.currentTerm, null);
+  if (state.role === "follower") return;
+  note(state, `campaigns no more: ${notice.from} says that it was removed`);
+  becomeFollower(state, state.currentTerm, null);
 }
 
 /**
