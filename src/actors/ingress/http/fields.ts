@@ -44,9 +44,9 @@ export class Fields {
   }
 
   /** The only field that is there. */
-  only(names: readonly string[]): string {
-    const [name, more] = this.#values.keys();
-    if (name !== undefined && more === undefined) return name;
+  only<Name extends string>(names: readonly Name[]): Name {
+    const name = names.find((each) => this.has(each));
+    if (name !== undefined && this.#values.size === 1) return name;
     throw bad(`${this.what} takes exactly one of ${names.join(", ")}`);
   }
 

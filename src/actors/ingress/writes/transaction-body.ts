@@ -96,7 +96,7 @@ class TransactionParser {
         return this.#range(inner, where);
       case "delete":
         return this.#delete(inner, where);
-      default:
+      case "txn":
         return { kind: "txn", transaction: this.parse(inner, where, depth + 1) };
     }
   }
