@@ -7,11 +7,12 @@ import { isNodeId } from "../../../address/node-id.ts";
 import { BalsaError } from "../../../errors/balsa-error.ts";
 import type { Exchange } from "../http/exchange.ts";
 import { parseTimeoutMs } from "../http/header.ts";
-import { parseJoin, parseMemberId, parseNothing, parseUpdate } from "../http/json-body.ts";
+import { parseNothing } from "../http/json-body.ts";
 import { parseQuery } from "../http/query.ts";
 import type { Answerer, PendingRequests } from "../pending-requests.ts";
 import type { IngressRequest, MemberChange, Outcome } from "../request.ts";
 import { refuseWriteName } from "../writes/idempotency.ts";
+import { parseJoin, parseMemberId, parseUpdate } from "./bodies.ts";
 
 const noParameters: readonly string[] = [];
 

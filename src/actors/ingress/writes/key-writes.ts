@@ -6,7 +6,6 @@
 import type { Operation } from "../../../kv/command.ts";
 import type { Exchange } from "../http/exchange.ts";
 import { bad, Fields } from "../http/fields.ts";
-import { parsePairs } from "../http/json-body.ts";
 import { parseJsonObject } from "../http/json-text.ts";
 import { parseQuery, type QueryParameters } from "../http/query.ts";
 import { parseLeaseId } from "../leases/lease-id.ts";
@@ -17,6 +16,7 @@ import type { Outcome } from "../request.ts";
 import { answerDeletedRange, answerWrite } from "./answer.ts";
 import { parseWriteAsk, submitWrite } from "./ask.ts";
 import { parseWriteCondition, resultOfChange, whenAtOneOf } from "./condition.ts";
+import { parsePairs } from "./pairs-body.ts";
 
 const keyFields: readonly string[] = ["balsa-min-revision"];
 const plainParameters: readonly string[] = ["redirect"];

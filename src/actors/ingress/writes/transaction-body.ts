@@ -13,11 +13,11 @@ import {
   type TransactionOperation,
 } from "../../../kv/transaction.ts";
 import { bad, Fields } from "../http/fields.ts";
-import type { PairLimits } from "../http/json-body.ts";
 import { parseJsonObject } from "../http/json-text.ts";
 import { parseLeaseId } from "../leases/lease-id.ts";
 import { pageItemsDefault } from "../reads/list-query.ts";
 import { namesRange, rangeIn, rangeParameters } from "../reads/range.ts";
+import type { PairLimits } from "./pairs-body.ts";
 
 const nestedMax = 16;
 const targets = ["value", ...numberTargets] as const;
