@@ -59,12 +59,12 @@ function supervisorOf(
     release: (realPath) => main.release(realPath),
     listening: (port) => void main.listening(port).catch(fail),
     log: (level, message, fields: LogFields = {}) =>
-      void main.log(level, message, { ...standingOn(board), ...fields }).catch(fail),
+      void main.log(level, message, { ...termAndIndexOn(board), ...fields }).catch(fail),
   };
 }
 
 /** Where the node stands as a line is said: its term, and how far it knows the log to be committed. */
-function standingOn(board: Board): LogFields {
+function termAndIndexOn(board: Board): LogFields {
   if (board.get("raftStarted") === 0) return {};
   return { term: board.get("term"), index: board.get("commitIndex") };
 }

@@ -41,7 +41,7 @@ export function onPeerMark(
 }
 
 /** Only a leader hears of marks, and only of those who are members. */
-export function onStandingChanged(state: RaftActorState, core: RaftState, effects: RaftActorEffects): void {
+export function onLeadershipChanged(state: RaftActorState, core: RaftState, effects: RaftActorEffects): void {
   const { heard, alarms } = state.comparison;
   const { role, configuration } = statusOf(core);
   const stays = (id: NodeId): boolean => role === "leader" && Object.hasOwn(configuration.members, id);

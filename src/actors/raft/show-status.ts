@@ -6,7 +6,7 @@
 import { awaitedVoters } from "../../raft/set-back/inquiry.ts";
 import type { RaftState } from "../../raft/state.ts";
 import { statusOf } from "../../raft/status.ts";
-import { onStandingChanged } from "./comparison.ts";
+import { onLeadershipChanged } from "./comparison.ts";
 import type { RaftActorEffects } from "./input.ts";
 import type { RaftActorState } from "./state.ts";
 
@@ -29,7 +29,7 @@ export function showStatus(state: RaftActorState, core: RaftState, effects: Raft
   const leadership = { kind: "leadershipChanged", role, term, leaderId, configuration, removed } as const;
   state.shown = awaited === "" ? leadership : { ...leadership, awaited };
   effects.toIngress.push(state.shown);
-  onStandingChanged(state, core, effects);
+  onLeadershipChanged(state, core, effects);
   const leadingTerm = role === "leader" ? term : null;
   if (leadingTerm === state.leadingTermShown) return;
   state.leadingTermShown = leadingTerm;

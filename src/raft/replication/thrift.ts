@@ -6,7 +6,7 @@
  * need is a spare: its entries gather, and go as one append when the owner ends the deferral. To Raft, that is a delayed
  * message. If the spare then answers before another follower, the next commit needs it, and the other one is the spare.
  *
- * The heartbeats that confirm reads go the same way. A spare gets one only if a read still waits when the deferral ends.
+ * While reads are frequent, the rounds that confirm them are deferred in the same way, and dropped if no read waits any more.
  */
 
 import { bytesBetween } from "../log/log-weight.ts";
