@@ -8,11 +8,11 @@ const seeds = 200;
 /** No whole election timeout is longer. */
 const timeoutTicksMax = 19;
 
-/** Led by `a` in term 1, with some ticks of heartbeats behind it. */
+/** Led by `a` in term 1, with some ticks of heartbeats behind it. The last tick had one. */
 function ledByA(ids: readonly string[], seed: number): CoreCluster {
   const cluster = new CoreCluster(ids, { seed, checkQuorum: "eachTick" });
   cluster.elect("a");
-  cluster.tick(3);
+  cluster.tick(4);
   return cluster;
 }
 

@@ -54,7 +54,7 @@ export function optionsOf(id: NodeId, changes: Partial<RaftOptions> = {}): RaftO
     tickMs: 100,
     electionTimeoutTicks: 10,
     heartbeatTicks: 1,
-    idleHeartbeatTicks: 1,
+    idleHeartbeatTicks: 2,
     preVote: true,
     checkQuorum: "eachTick",
     voteHoldMs: 0,

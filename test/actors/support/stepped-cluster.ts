@@ -152,7 +152,7 @@ function optionsOf(id: string, seed: number, leaseReads: boolean): RaftOptions {
     heartbeatTicks: 1,
     idleHeartbeatTicks: 2,
     preVote: true,
-    checkQuorum: true,
+    checkQuorum: "eachTick",
     voteHoldMs: leaseReads ? 10 * tickMs : 0,
     inflightMessagesMax: 16,
     inflightBytesMax: 1 << 20,

@@ -191,7 +191,7 @@ describe("what a leader heard of a member", () => {
   it("counts for an election timeout when its quorum is checked each tick", () => {
     const cluster = new CoreCluster(["a", "b", "c"], { checkQuorum: "eachTick" });
     const a = cluster.elect("a");
-    cluster.tick(1);
+    cluster.tick(2);
     const ofC = a.state.progress.find(({ id }) => id === "c");
     cluster.isolate("c");
     cluster.tick(9);

@@ -87,7 +87,7 @@ function followsFromWrite(state: RaftState): Partial<Effects> | null {
 describe("an answer that a leader may leave until its next turn", () => {
   it("is one to a heartbeat while nobody waits for anything", () => {
     const cluster = settled();
-    expect(routineOf(cluster, () => cluster.tick(1))).to.have.members([
+    expect(routineOf(cluster, () => cluster.tick(2))).to.have.members([
       "heartbeatResponse of b",
       "heartbeatResponse of c",
     ]);
