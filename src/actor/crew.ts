@@ -64,8 +64,12 @@ interface Actor {
   readonly exited: Promise<void>;
   /** Resolves when the actor's start has; main's own ports close with it. */
   readonly started: Promise<void>;
+  readonly hasStarted: () => boolean;
   readonly ports: readonly MessagePort[];
 }
+
+/** For a thread that is still starting to end by itself. */
+const exitGraceMs = 1_000;
 
 /** Of all crews in this process, until they end. */
 const threads = new Set<Worker>();
@@ -145,7 +149,7 @@ export class Crew {
   async terminate(): Promise<void> {
     this.#beginToEnd();
     const actors = [...this.#actors.values()];
-    await Promise.all(actors.map((actor) => actor.worker.terminate()));
+    await Promise.all(actors.map(terminateActor));
     await Promise.all(actors.map((actor) => actor.exited));
     for (const actor of actors) for (const port of actor.ports) port.close();
     this.#ingressPort.close();
@@ -239,6 +243,10 @@ export class Crew {
     const started = new Promise<void>((resolve) => {
       exposeOn<SupervisorControl>(supervisor.port1, supervisorFor(name, options.handlers, resolve));
     });
+    let hasStarted = false;
+    void started.then(() => {
+      hasStarted = true;
+    });
     let failure: Failure | undefined;
     worker.on("message", (message: unknown) => {
       if (isThreadFailed(message)) failure = message.failure;
@@ -258,8 +266,17 @@ export class Crew {
     const ports = [control.port1, supervisor.port1];
     // The thread alone decides whether the process lives on.
     for (const port of ports) port.unref();
-    return { worker, control: remote, exited, started, ports };
+    return { worker, control: remote, exited, started, hasStarted: () => hasStarted, ports };
   }
+}
+
+/**
+ * Node.js 20 may abort the whole process if a thread is terminated within a call of `fs/promises` (`req_wrap_async != nullptr`
+ * in node_file.cc). A start makes many such calls. So a thread that is starting is first asked to exit between two tasks.
+ */
+async function terminateActor({ worker, control, exited, hasStarted }: Actor): Promise<void> {
+  if (!hasStarted()) await Promise.race([control.exit().catch(() => undefined), exited, timeout(exitGraceMs)]);
+  await worker.terminate();
 }
 
 /** A channel an edge; each end under the actor that holds it, by the name of the other. */

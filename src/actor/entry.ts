@@ -80,6 +80,7 @@ function controlOf(started: Promise<RunningActor>): ThreadControl {
       const actor = await started;
       await actor.stop();
     },
+    exit: () => process.exit(1),
     stall(milliseconds) {
       // Only after this call has been answered; then nothing runs on this thread until the time is over.
       setImmediate(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, milliseconds));

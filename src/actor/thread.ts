@@ -31,6 +31,8 @@ export function isActorThread(): boolean {
 /** What main can ask of an actor's thread (over Comlink). */
 export interface ThreadControl {
   stop(): Promise<void>;
+  /** Ends the thread without stopping its actor. Never answered. */
+  exit(): void;
   stall(milliseconds: number): void;
   /** In force when it resolves. */
   setCuts(cuts: LinkCuts): Promise<void>;
