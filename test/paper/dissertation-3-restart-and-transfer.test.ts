@@ -21,7 +21,7 @@ describe("dissertation §3.8, persisted state and server restarts", () => {
     cluster.work(b);
     expect(b.state.log).to.include({ commitIndex: 0, appliedIndex: 0, lastIndex: 3 });
     expect(b.commands).to.deep.equal([]);
-    cluster.tick(1);
+    cluster.tick(b.state.options.idleHeartbeatTicks);
     expect(b.commands).to.deep.equal(["x", "y"]);
   });
 

@@ -13,9 +13,10 @@ import { ledByA } from "./support.ts";
 const electionTimeoutMs = 1000;
 const leaseMs = 900;
 
+/** The last tick had a heartbeat. An idle leader sends one with every second tick. */
 function leasedByA(): CoreCluster {
   const cluster = ledByA(["a", "b", "c"], { voteHoldMs: electionTimeoutMs, checkQuorum: "eachTick" });
-  cluster.tick(3);
+  cluster.tick(4);
   return cluster;
 }
 
@@ -93,7 +94,7 @@ describe("dissertation §6.4.1, leases", () => {
       if (message.kind === "heartbeatResponse") late.push(message);
       return message.kind === "heartbeatResponse";
     };
-    cluster.tick(1);
+    cluster.tick(2);
     const sentAtMs = cluster.nowMs;
     a.step({ kind: "clock", nowMs: sentAtMs + leaseMs - 10 });
     for (const message of late) a.step({ kind: "receive", message });
@@ -105,7 +106,8 @@ describe("dissertation §6.4.1, leases", () => {
     const cluster = leasedByA();
     const heardAtMs = cluster.nowMs;
     cluster.isolate("a");
-    expect(answersAlone(cluster.node("a"), heardAtMs + leaseMs, 1)).to.equal(false);
+    expect(answersAlone(cluster.node("a"), heardAtMs + leaseMs - 1, 1)).to.equal(true);
+    expect(answersAlone(cluster.node("a"), heardAtMs + leaseMs, 2)).to.equal(false);
     const b = cluster.node("b");
     b.step({ kind: "clock", nowMs: heardAtMs + electionTimeoutMs - 1 });
     for (let tick = 0; tick < 10; tick += 1) b.step({ kind: "tick" });

@@ -105,8 +105,8 @@ export const knownSurvivors: readonly KnownSurvivor[] = [
   },
   {
     file: "storage/snapshot/incoming-snapshot",
-    before: "if (transfer === null || last || bytes.byteLength === 0)",
-    after: "if (transfer === null || last && bytes.byteLength === 0)",
+    before: "if (transfer === null || last || bytes.length === 0)",
+    after: "if (transfer === null || last && bytes.length === 0)",
     why: "no chunk is empty, and a last one that begins is longer than what is there of the same file",
   },
   {
@@ -123,8 +123,8 @@ export const knownSurvivors: readonly KnownSurvivor[] = [
   },
   {
     file: "storage/watermark/mark",
-    before: "if (bytes.byteLength < bodyOffset || !bytes.subarray(0, magic.byteLength).equals(magic))",
-    after: "if (bytes.byteLength <= bodyOffset || !bytes.subarray(0, magic.byteLength).equals(magic))",
+    before: "if (bytes.length < bodyOffset || !bytes.subarray(0, magic.length).equals(magic))",
+    after: "if (bytes.length <= bodyOffset || !bytes.subarray(0, magic.length).equals(magic))",
     why: "no slot is without a body",
   },
 ];
