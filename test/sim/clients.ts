@@ -6,6 +6,7 @@
 
 import type { IngressRequest, Outcome } from "../../src/actors/ingress/request.ts";
 import type { Operation } from "../../src/kv/command.ts";
+import { NumberedTicket } from "../support/numbered-tickets.ts";
 import { type Cluster, originOf } from "./cluster.ts";
 import { Draws } from "./draws.ts";
 import { type AskOnce, KeyedWrite, keyOf } from "./keyed-clients.ts";
@@ -20,6 +21,7 @@ import type { World } from "./world.ts";
 import { type NumberedName, SimulatedSessions } from "./write-sessions.ts";
 
 interface Pending {
+  readonly ticket: NumberedTicket;
   readonly asked: Asked;
   /** Null when the process that was asked is gone, or the client is. */
   readonly onSettled: (outcome: Outcome | null) => void;
@@ -86,8 +88,9 @@ export class Requests {
     const requests = this.#pending.get(process) ?? new Map<number, Pending>();
     this.#pending.set(process, requests);
     const deadlineMs = machine.nowMs() + timeoutMs;
-    requests.set(requestId, { asked, onSettled, deadlineMs });
-    process.ingressMailbox.push({ kind: "request", requestId, request, deadlineMs });
+    const ticket = new NumberedTicket(requestId);
+    requests.set(requestId, { ticket, asked, onSettled, deadlineMs });
+    process.ingressMailbox.push({ kind: "request", ticket, request, deadlineMs });
     return requestId;
   }
 
@@ -99,7 +102,7 @@ export class Requests {
     const cancelled = this.#cancelled.get(process) ?? new Set<number>();
     this.#cancelled.set(process, cancelled);
     cancelled.add(requestId);
-    process.ingressMailbox.push({ kind: "cancelled", requestId });
+    process.ingressMailbox.push({ kind: "cancelled", ticket: pending.ticket });
     pending.onSettled(null);
   }
 

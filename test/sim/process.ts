@@ -18,6 +18,7 @@ import { SnapshotTraffic } from "../../src/actors/raft/snapshot-traffic.ts";
 import { createRaftActor, type RaftActorState } from "../../src/actors/raft/state.ts";
 import { turn as turnRaft } from "../../src/actors/raft/turn.ts";
 import { RowStateView } from "../../src/storage/state/level-state-view.ts";
+import { numberOf } from "../support/numbered-tickets.ts";
 import { LogPart } from "./log-part.ts";
 import type { Machine } from "./machine.ts";
 import { type Life, Mailbox, SimulatedEdge } from "./mailbox.ts";
@@ -228,7 +229,7 @@ export class SimulatedProcess implements Life {
     this.#showAwaiting(appliedIndex);
     this.#edges.fromIngress.send(effects.toRaft);
     this.#edges.ingressToStore.send(effects.toStore);
-    for (const { requestId, outcome } of effects.answers) this.#surroundings.answer(this, requestId, outcome);
+    for (const { ticket, outcome } of effects.answers) this.#surroundings.answer(this, numberOf(ticket), outcome);
     if (effects.openView !== null) this.#openView(effects.openView.generation);
     this.#wakeIngressAt(this.ingress.wakeAtMs);
   }

@@ -11,6 +11,7 @@ import type { CacheMember } from "./cache/peers.ts";
 import type { SlowRequestFields } from "./http/slow-requests.ts";
 import type { IngressRequest, ReadinessCheck } from "./request.ts";
 import type { SettingsView } from "./settings.ts";
+import type { Ticket } from "./ticket.ts";
 
 export interface Backend {
   /** The node at the other end of this connection, if its certificate has shown that it is one of the cluster. */
@@ -28,8 +29,8 @@ export interface Backend {
   sinceAppliedMs(): number;
   /** `performance.timeOrigin + performance.now()`: one clock for all threads of the process. */
   nowMs(): number;
-  /** Answered once through `HttpServer.answer`, unless `cancel` comes first. Never answers before it returns. */
-  submit(requestId: number, request: IngressRequest, deadlineMs: number): void;
+  /** Answered once through the ticket, unless `cancel` comes first. Never answers before it returns. */
+  submit(ticket: Ticket, request: IngressRequest, deadlineMs: number): void;
   /** The newest of this node's ports. */
   credentialsOf(port: TlsPort): PortTls;
   /** As applied here; this node is among them unless it was removed. */
@@ -37,7 +38,7 @@ export interface Backend {
   /** The value of a key from a function of the program; null when there is none. */
   loadFromProgram(group: string, key: string): Promise<Uint8Array | null>;
   /** The client is gone. */
-  cancel(requestId: number): void;
+  cancel(ticket: Ticket): void;
   /** The body of `GET /status`. */
   status(): object;
   readiness(): readonly ReadinessCheck[];

@@ -8,6 +8,7 @@ import { type HeldRequest, HeldRequests } from "./held-requests.ts";
 import type { Parts } from "./parts.ts";
 import { refusal } from "./refusal.ts";
 import type { IngressRequest } from "./request.ts";
+import type { Ticket } from "./ticket.ts";
 
 const alone = refusal(
   "NO_LEADER",
@@ -28,9 +29,9 @@ export class Founding {
   }
 
   /** False when the request need not wait: it is for members, or for any state that this node has. */
-  take(requestId: number, request: IngressRequest, deadlineMs: number): boolean {
+  take(ticket: Ticket, request: IngressRequest, deadlineMs: number): boolean {
     if (!this.#isAlone || !isForData(request)) return false;
-    this.#held.add(requestId, request, deadlineMs);
+    this.#held.add(ticket, request, deadlineMs);
     return true;
   }
 

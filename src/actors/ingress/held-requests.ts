@@ -6,6 +6,7 @@
 import type { Parts } from "./parts.ts";
 import { type Refusal, shuttingDown } from "./refusal.ts";
 import type { IngressRequest } from "./request.ts";
+import type { Ticket } from "./ticket.ts";
 import type { Holder, Wait } from "./waits.ts";
 
 export interface HeldRequest<Request extends IngressRequest = IngressRequest> extends Wait {
@@ -24,31 +25,26 @@ export class HeldRequests<Request extends IngressRequest = IngressRequest> imple
     this.#refusalOf = refusalOf;
   }
 
-  add(
-    requestId: number,
-    request: Request,
-    askedDeadlineMs: number,
-    heldMsMax: number = Number.POSITIVE_INFINITY,
-  ): void {
+  add(ticket: Ticket, request: Request, askedDeadlineMs: number, heldMsMax: number = Number.POSITIVE_INFINITY): void {
     const { node, waits } = this.#parts;
     const deadlineMs = Math.min(askedDeadlineMs, node.nowMs + heldMsMax);
-    const held: HeldRequest<Request> = { requestId, request, askedDeadlineMs, deadlineMs, holder: this };
+    const held: HeldRequest<Request> = { ticket, request, askedDeadlineMs, deadlineMs, holder: this };
     waits.add(held);
   }
 
   /** Ends the waits of those that `mayGo`, and gives them in the order in which they came. Looks at the whole table. */
   release(mayGo: (request: Request) => boolean = () => true): readonly HeldRequest<Request>[] {
     const { waits } = this.#parts;
-    const held = [...waits.heldBy(this)] as HeldRequest<Request>[];
+    const held = waits.heldBy(this) as readonly HeldRequest<Request>[];
     const released = held.filter(({ request }) => mayGo(request));
-    for (const { requestId } of released) waits.end(requestId);
+    for (const { ticket } of released) waits.end(ticket);
     return released;
   }
 
   /** Nothing else is kept of it. */
   onCancelled(): void {}
 
-  onDeadline({ requestId, request }: HeldRequest<Request>, stopping: boolean): void {
-    this.#parts.out.answer(requestId, stopping ? shuttingDown : this.#refusalOf(request));
+  onDeadline({ ticket, request }: HeldRequest<Request>, stopping: boolean): void {
+    this.#parts.out.answer(ticket, stopping ? shuttingDown : this.#refusalOf(request));
   }
 }

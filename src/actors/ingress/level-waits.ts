@@ -9,6 +9,7 @@ import { type HeldRequest, HeldRequests } from "./held-requests.ts";
 import type { Parts } from "./parts.ts";
 import type { Refusal } from "./refusal.ts";
 import type { IngressRequest } from "./request.ts";
+import type { Ticket } from "./ticket.ts";
 import { levelRefusal } from "./writes/level.ts";
 
 const patienceMs = 2_000;
@@ -29,11 +30,11 @@ export class LevelWaits {
   }
 
   /** False when the request need not wait. */
-  take(requestId: number, request: IngressRequest, deadlineMs: number): boolean {
+  take(ticket: Ticket, request: IngressRequest, deadlineMs: number): boolean {
     if (request.kind !== "write") return false;
     if (request.operation.kind !== "setting" && request.principal === undefined) return false;
     if (this.#refusalOf(request) === null) return false;
-    this.#held.add(requestId, request, deadlineMs, patienceMs);
+    this.#held.add(ticket, request, deadlineMs, patienceMs);
     return true;
   }
 

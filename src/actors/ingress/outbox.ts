@@ -8,10 +8,11 @@ import type { IngressToRaft } from "../protocol/ingress-raft.ts";
 import type { IngressToStore } from "../protocol/store-ingress.ts";
 import { refusal } from "./refusal.ts";
 import type { Milestones, Outcome } from "./request.ts";
+import type { Ticket } from "./ticket.ts";
 import type { Waits } from "./waits.ts";
 
 export interface Answer {
-  readonly requestId: number;
+  readonly ticket: Ticket;
   readonly outcome: Outcome;
   /** Null for a request that was never handed to raft, or is not watched on its way. */
   readonly milestones: Milestones | null;
@@ -52,17 +53,17 @@ export class Outbox {
     return ++this.#lastProposalId;
   }
 
-  answer(requestId: number, outcome: Outcome, milestones: Milestones | null = null): void {
-    this.#waits.end(requestId);
-    this.answers.push({ requestId, outcome, milestones });
+  answer(ticket: Ticket, outcome: Outcome, milestones: Milestones | null = null): void {
+    this.#waits.end(ticket);
+    this.answers.push({ ticket, outcome, milestones });
   }
 
-  readable(requestId: number, milestones: Milestones | null): void {
-    this.answer(requestId, readable, milestones);
+  readable(ticket: Ticket, milestones: Milestones | null): void {
+    this.answer(ticket, readable, milestones);
   }
 
-  refuse(requestId: number, code: ErrorCode, detail: string, milestones: Milestones | null = null): void {
-    this.answer(requestId, refusal(code, detail), milestones);
+  refuse(ticket: Ticket, code: ErrorCode, detail: string, milestones: Milestones | null = null): void {
+    this.answer(ticket, refusal(code, detail), milestones);
   }
 
   take(): Effects {

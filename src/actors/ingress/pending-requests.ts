@@ -1,12 +1,11 @@
 /**
  * @module
- * Where requests wait: for their bodies, and for the node behind. Each kind of request brings what answers it.
+ * What handlers share: reading a body, asking the node behind, and refusing. Each kind of request brings what answers it.
  */
 
 import { BalsaError } from "../../errors/balsa-error.ts";
 import { Access } from "./access/access.ts";
 import type { Backend } from "./backend.ts";
-import { ById } from "./by-id.ts";
 import { announcesMore, drain, readBody, requireIdentity, tooLarge } from "./http/body.ts";
 import { ByteBudget } from "./http/byte-budget.ts";
 import type { Exchange } from "./http/exchange.ts";
@@ -16,10 +15,30 @@ import { type Scheme, Schemes } from "./http/schemes.ts";
 import { StateRefusal } from "./http/state-refusal.ts";
 import { tooStale } from "./reads/freshness.ts";
 import type { IngressRequest, Milestones, Outcome } from "./request.ts";
+import { Ticket } from "./ticket.ts";
 
 /** Answers the requests of its kind once it is known what became of them. May throw a BalsaError instead. */
 export interface Answerer {
   answer(exchange: Exchange, outcome: Outcome): void;
+}
+
+/** Leads an outcome back to the exchange that has asked. */
+export class ExchangeTicket extends Ticket {
+  /** Undefined once it waits no more: a write keeps its ticket for longer, but not the request's body. */
+  exchange: Exchange | undefined;
+  readonly answerer: Answerer;
+  readonly #requests: PendingRequests;
+
+  constructor(requests: PendingRequests, exchange: Exchange, answerer: Answerer) {
+    super();
+    this.#requests = requests;
+    this.exchange = exchange;
+    this.answerer = answerer;
+  }
+
+  override onOutcome(outcome: Outcome, milestones: Milestones | null): void {
+    this.#requests.answer(this, outcome, milestones);
+  }
 }
 
 export class PendingRequests {
@@ -28,9 +47,8 @@ export class PendingRequests {
   readonly access: Access;
   /** Bodies of requests that are not answered yet. */
   readonly #bodies: ByteBudget;
-  readonly #waiting = new ById<Exchange>();
   readonly #schemes = new Schemes();
-  #lastRequestId = 0;
+  #waiting = 0;
   #stopping = false;
 
   constructor(backend: Backend, options: HttpOptions) {
@@ -44,7 +62,7 @@ export class PendingRequests {
 
   /** Requests that wait for the node behind. */
   get waiting(): number {
-    return this.#waiting.size;
+    return this.#waiting;
   }
 
   get stopping(): boolean {
@@ -64,15 +82,14 @@ export class PendingRequests {
   submit(exchange: Exchange, answerer: Answerer, request: IngressRequest, timeoutMs: number): void {
     this.assertOpen();
     exchange.receiving = false;
-    exchange.answerer = answerer;
-    exchange.requestId = ++this.#lastRequestId;
-    this.#waiting.add(exchange.requestId, exchange);
-    this.backend.submit(exchange.requestId, request, exchange.startedAtMs + timeoutMs);
+    exchange.ticket = new ExchangeTicket(this, exchange, answerer);
+    this.#waiting += 1;
+    this.backend.submit(exchange.ticket, request, exchange.startedAtMs + timeoutMs);
   }
 
   /** A write whose outcome nobody waits for. */
   propose(request: Extract<IngressRequest, { readonly kind: "write" }>): void {
-    this.backend.submit(++this.#lastRequestId, request, performance.now() + this.options.defaultTimeoutMs);
+    this.backend.submit(new Ticket(), request, performance.now() + this.options.defaultTimeoutMs);
   }
 
   /** Goes on once this node has applied everything that was answered anywhere before now. */
@@ -108,14 +125,14 @@ export class PendingRequests {
   }
 
   /** Hands a waiting request its answer; nothing when its client is gone. */
-  answer(requestId: number, outcome: Outcome, milestones: Milestones | null): void {
-    const exchange = this.#waiting.get(requestId);
+  answer(ticket: ExchangeTicket, outcome: Outcome, milestones: Milestones | null): void {
+    const { exchange } = ticket;
     if (exchange === undefined) return;
-    this.#waiting.delete(requestId);
+    this.#detach(ticket);
     exchange.milestones = milestones;
     exchange.closing ||= this.#stopping;
     try {
-      this.#render(exchange, outcome);
+      this.#render(exchange, ticket.answerer, outcome);
     } catch (error) {
       this.fail(exchange, error);
     }
@@ -125,7 +142,15 @@ export class PendingRequests {
   abandon(exchange: Exchange): void {
     exchange.answered = true;
     exchange.releaseBody?.();
-    if (this.#waiting.delete(exchange.requestId)) this.backend.cancel(exchange.requestId);
+    const { ticket } = exchange;
+    if (ticket?.exchange === undefined) return;
+    this.#detach(ticket);
+    this.backend.cancel(ticket);
+  }
+
+  #detach(ticket: ExchangeTicket): void {
+    ticket.exchange = undefined;
+    this.#waiting -= 1;
   }
 
   /** Answers with the error: a refusal as it says, anything else as the failure of this node. */
@@ -138,13 +163,13 @@ export class PendingRequests {
     this.backend.fail(error);
   }
 
-  #render(exchange: Exchange, outcome: Outcome): void {
+  #render(exchange: Exchange, answerer: Answerer, outcome: Outcome): void {
     if (outcome.kind === "refused") {
       if (outcome.code === "TOO_STALE") throw tooStale(this.backend, outcome.detail);
       return exchange.refuse(outcome.code, outcome.detail);
     }
     if (outcome.kind === "redirect") return this.#redirect(exchange, outcome.httpAddr);
-    exchange.answerer?.answer(exchange, outcome);
+    answerer.answer(exchange, outcome);
   }
 
   #redirect(exchange: Exchange, httpAddr: string): void {

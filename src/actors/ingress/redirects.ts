@@ -7,6 +7,7 @@ import { type HeldRequest, HeldRequests } from "./held-requests.ts";
 import type { Parts } from "./parts.ts";
 import { refusal } from "./refusal.ts";
 import type { IngressRequest } from "./request.ts";
+import type { Ticket } from "./ticket.ts";
 
 const unknownLeader = refusal("NO_LEADER", "no leader to redirect to is known");
 
@@ -20,11 +21,11 @@ export class Redirects {
   }
 
   /** Answers with the leader's address, or waits for a leader; false when this node leads and shall serve it itself. */
-  take(requestId: number, request: IngressRequest, deadlineMs: number): boolean {
+  take(ticket: Ticket, request: IngressRequest, deadlineMs: number): boolean {
     if (this.#leads) return false;
     const httpAddr = this.#leaderAddr();
-    if (httpAddr === "") this.#held.add(requestId, request, deadlineMs);
-    else this.#parts.out.answer(requestId, { kind: "redirect", httpAddr });
+    if (httpAddr === "") this.#held.add(ticket, request, deadlineMs);
+    else this.#parts.out.answer(ticket, { kind: "redirect", httpAddr });
     return true;
   }
 
@@ -33,8 +34,8 @@ export class Redirects {
     if (this.#leads) return this.#held.release();
     const httpAddr = this.#leaderAddr();
     if (httpAddr === "") return [];
-    for (const { requestId } of this.#held.release()) {
-      this.#parts.out.answer(requestId, { kind: "redirect", httpAddr });
+    for (const { ticket } of this.#held.release()) {
+      this.#parts.out.answer(ticket, { kind: "redirect", httpAddr });
     }
     return [];
   }

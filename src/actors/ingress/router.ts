@@ -13,7 +13,6 @@ import { Guard } from "./http/guard.ts";
 import type { HttpOptions } from "./http/options.ts";
 import { answerPreflight, isPreflight } from "./http/preflight.ts";
 import { PendingRequests } from "./pending-requests.ts";
-import type { Milestones, Outcome } from "./request.ts";
 import { findRoute } from "./routes.ts";
 import { createSubjects, type Subjects } from "./subjects.ts";
 import type { WatchCounts } from "./watches/watches.ts";
@@ -29,11 +28,6 @@ export class Router {
     this.#requests = new PendingRequests(backend, options);
     this.#guard = new Guard(options);
     this.#subjects = createSubjects(this.#requests);
-  }
-
-  /** Requests that wait for the node behind. */
-  get waiting(): number {
-    return this.#requests.waiting;
   }
 
   get watches(): WatchCounts {
@@ -75,11 +69,6 @@ export class Router {
     } catch (error) {
       this.#requests.fail(exchange, error);
     }
-  }
-
-  /** Hands a waiting request its answer; nothing when its client is gone. */
-  answer(requestId: number, outcome: Outcome, milestones: Milestones | null): void {
-    this.#requests.answer(requestId, outcome, milestones);
   }
 
   /** The client is gone, or has been answered otherwise. */

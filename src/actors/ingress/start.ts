@@ -33,6 +33,7 @@ import { checkReadiness, describeStatus } from "./observation/status.ts";
 import type { OpenView } from "./outbox.ts";
 import type { IngressRequest, ReadinessCheck } from "./request.ts";
 import type { SettingsView } from "./settings.ts";
+import type { Ticket } from "./ticket.ts";
 import { Timers } from "./timers.ts";
 import { fieldsWithoutSecrets, withoutSecrets } from "./tokens/secret.ts";
 import { createIngress, type Ingress, type IngressInput } from "./turn.ts";
@@ -151,9 +152,7 @@ class IngressThread implements RunningActor, Backend {
       this.#showAwaiting(appliedIndex);
       this.#raft.send(effects.toRaft);
       this.#store.send(effects.toStore);
-      for (const { requestId, outcome, milestones } of effects.answers) {
-        this.#http.answer(requestId, outcome, milestones);
-      }
+      for (const { ticket, outcome, milestones } of effects.answers) ticket.onOutcome(outcome, milestones);
       this.#http.wake();
       // Some answers have begun a watch, and no other turn may follow.
       this.#showAwaiting(appliedIndex);
@@ -245,13 +244,13 @@ class IngressThread implements RunningActor, Backend {
     return this.#program.load(group, key);
   }
 
-  submit(requestId: number, request: IngressRequest, deadlineMs: number): void {
+  submit(ticket: Ticket, request: IngressRequest, deadlineMs: number): void {
     const isLoneWrite = request.kind === "write" && !this.#ingress.isWaiting;
-    this.#pump.push({ kind: "request", requestId, request, deadlineMs }, isLoneWrite ? "prompt" : "gathered");
+    this.#pump.push({ kind: "request", ticket, request, deadlineMs }, isLoneWrite ? "prompt" : "gathered");
   }
 
-  cancel(requestId: number): void {
-    this.#pump.push({ kind: "cancelled", requestId });
+  cancel(ticket: Ticket): void {
+    this.#pump.push({ kind: "cancelled", ticket });
   }
 
   status(): object {

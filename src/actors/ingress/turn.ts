@@ -22,18 +22,19 @@ import { ConfirmedReads } from "./reads/confirmed-reads.ts";
 import { Redirects } from "./redirects.ts";
 import type { IngressRequest } from "./request.ts";
 import { Settings } from "./settings.ts";
+import type { Ticket } from "./ticket.ts";
 import { Waits } from "./waits.ts";
 import { Proposals } from "./writes/proposals.ts";
 
 export type IngressInput =
-  /** `deadlineMs` is of the clock that `Seen.nowMs` reads. Ids are never used twice. */
+  /** `deadlineMs` is of the clock that `Seen.nowMs` reads. A ticket is never used twice. */
   | {
       readonly kind: "request";
-      readonly requestId: number;
+      readonly ticket: Ticket;
       readonly request: IngressRequest;
       readonly deadlineMs: number;
     }
-  | { readonly kind: "cancelled"; readonly requestId: number }
+  | { readonly kind: "cancelled"; readonly ticket: Ticket }
   | { readonly kind: "raft"; readonly messages: readonly RaftToIngress[] }
   | { readonly kind: "store"; readonly messages: readonly StoreToIngress[] }
   /** Reads go to that generation now, and older ones are closed. */
@@ -151,7 +152,7 @@ export class Ingress {
   #on(input: IngressInput): void {
     switch (input.kind) {
       case "request":
-        return this.#onRequest(input.requestId, input.request, input.deadlineMs);
+        return this.#onRequest(input.ticket, input.request, input.deadlineMs);
       case "raft":
         for (const message of input.messages) this.#onRaft(message);
         return;
@@ -159,7 +160,7 @@ export class Ingress {
         for (const message of input.messages) this.#onStore(message);
         return;
       case "cancelled":
-        return this.#waits.cancel(input.requestId);
+        return this.#waits.cancel(input.ticket);
       case "viewOpened":
         this.#node.readable = true;
         this.#out.toStore.push({ kind: "generationEntered", generation: input.generation });
@@ -178,40 +179,40 @@ export class Ingress {
     }
   }
 
-  #onRequest(requestId: number, request: IngressRequest, askedDeadlineMs: number): void {
+  #onRequest(ticket: Ticket, request: IngressRequest, askedDeadlineMs: number): void {
     if (this.pending >= this.#limits.pendingRequestsMax) {
-      this.#out.refuse(requestId, "OVERLOADED", "too many requests wait at this node");
+      this.#out.refuse(ticket, "OVERLOADED", "too many requests wait at this node");
       return;
     }
     const deadlineMs = Math.min(askedDeadlineMs, this.#stopDeadlineMs);
-    if (this.#founding.take(requestId, request, deadlineMs)) return;
-    if ("redirect" in request && request.redirect && this.#redirects.take(requestId, request, deadlineMs)) return;
-    if (this.#levelWaits.take(requestId, request, deadlineMs)) return;
-    this.#admit(requestId, request, deadlineMs);
+    if (this.#founding.take(ticket, request, deadlineMs)) return;
+    if ("redirect" in request && request.redirect && this.#redirects.take(ticket, request, deadlineMs)) return;
+    if (this.#levelWaits.take(ticket, request, deadlineMs)) return;
+    this.#admit(ticket, request, deadlineMs);
   }
 
   #admitHeld(released: readonly HeldRequest[]): void {
-    for (const { requestId, request, askedDeadlineMs } of released) this.#admit(requestId, request, askedDeadlineMs);
+    for (const { ticket, request, askedDeadlineMs } of released) this.#admit(ticket, request, askedDeadlineMs);
   }
 
-  #admit(requestId: number, request: IngressRequest, deadlineMs: number): void {
+  #admit(ticket: Ticket, request: IngressRequest, deadlineMs: number): void {
     switch (request.kind) {
       case "write":
-        return this.#writes.onRequest(requestId, request, deadlineMs);
+        return this.#writes.onRequest(ticket, request, deadlineMs);
       case "keepAlive":
-        return this.#keepAlives.onRequest(requestId, request.leaseId, deadlineMs);
+        return this.#keepAlives.onRequest(ticket, request.leaseId, deadlineMs);
       case "read":
-        return this.#reads.onRequest(requestId, request.stale, request.minRevision, deadlineMs);
+        return this.#reads.onRequest(ticket, request.stale, request.minRevision, deadlineMs);
       case "leaseRead":
-        return this.#reads.onLeaseRequest(requestId, request.minRevision, deadlineMs);
+        return this.#reads.onLeaseRequest(ticket, request.minRevision, deadlineMs);
       case "changeMembers": {
         const { change, reachMsMax } = request;
-        return this.#membership.onRequest(requestId, { change, deadlineMs, reachMsMax });
+        return this.#membership.onRequest(ticket, { change, deadlineMs, reachMsMax });
       }
       case "transfer":
-        return this.#transfers.onRequest(requestId, request.nodeId, deadlineMs);
+        return this.#transfers.onRequest(ticket, request.nodeId, deadlineMs);
       case "members":
-        return this.#inspections.onRequest(requestId, deadlineMs);
+        return this.#inspections.onRequest(ticket, deadlineMs);
       default:
         unreachable(request);
     }

@@ -1,14 +1,14 @@
 /**
  * @module
- * The one table of what waits in the ingress actor: until when, and which part of the actor holds it.
+ * The one table of what waits in the ingress actor: for whom, until when, and which part of the actor holds it.
  */
 
-import { ById } from "./by-id.ts";
+import { assert } from "../../errors/assert.ts";
+import type { Ticket } from "./ticket.ts";
 
 /** What a holder keeps of a request says more. */
 export interface Wait {
-  /** Below 0 for a wait that no request has alone. */
-  readonly requestId: number;
+  readonly ticket: Ticket;
   readonly deadlineMs: number;
   readonly holder: Holder;
 }
@@ -22,58 +22,72 @@ export interface Holder {
 }
 
 export class Waits {
-  readonly #waits = new ById<Wait>();
+  /** Each at the place that its ticket names. The last one fills the gap of one that leaves. */
+  readonly #waits: Wait[] = [];
   /** Or sooner. */
   #earliestDeadlineMs = Number.POSITIVE_INFINITY;
-  #lastSharedId = 0;
+  #arrivals = 0;
 
   get size(): number {
-    return this.#waits.size;
-  }
-
-  /** For a wait that several requests share, or none has. */
-  nextSharedId(): number {
-    return --this.#lastSharedId;
+    return this.#waits.length;
   }
 
   add(wait: Wait): void {
-    this.#waits.add(wait.requestId, wait);
-    if (wait.deadlineMs < this.#earliestDeadlineMs) this.#earliestDeadlineMs = wait.deadlineMs;
+    const { ticket, deadlineMs } = wait;
+    assert(!this.has(ticket), "a request waits in one place at a time");
+    ticket.place = this.#waits.push(wait) - 1;
+    ticket.arrival = ++this.#arrivals;
+    if (deadlineMs < this.#earliestDeadlineMs) this.#earliestDeadlineMs = deadlineMs;
   }
 
-  has(requestId: number): boolean {
-    return this.#waits.has(requestId);
+  has(ticket: Ticket): boolean {
+    return ticket.place >= 0;
   }
 
-  /** Entries may leave meanwhile. Looks at the whole table. */
-  *heldBy(holder: Holder): Generator<Wait> {
-    for (const wait of this.#waits.values()) if (wait.holder === holder) yield wait;
+  /** In the order in which they came. Looks at the whole table. */
+  heldBy(holder: Holder): readonly Wait[] {
+    return this.#waits.filter((wait) => wait.holder === holder).sort(byArrival);
   }
 
   /** Whoever answers a request ends its wait by that (`Outbox`). */
-  end(requestId: number): void {
-    this.#waits.delete(requestId);
+  end(ticket: Ticket): void {
+    if (!this.has(ticket)) return;
+    const last = this.#waits.pop();
+    if (last !== undefined && last.ticket !== ticket) {
+      this.#waits[ticket.place] = last;
+      last.ticket.place = ticket.place;
+    }
+    ticket.place = -1;
   }
 
-  cancel(requestId: number): void {
-    const wait = this.#waits.get(requestId);
-    if (wait === undefined) return;
-    this.#waits.delete(requestId);
-    wait.holder.onCancelled(wait);
+  cancel(ticket: Ticket): void {
+    const wait = this.#waitOf(ticket);
+    this.end(ticket);
+    wait?.holder.onCancelled(wait);
   }
 
   /** No request waits longer than to `stopDeadlineMs`. */
   onTick(nowMs: number, stopDeadlineMs: number): void {
     if (nowMs < Math.min(this.#earliestDeadlineMs, stopDeadlineMs)) return;
-    this.#earliestDeadlineMs = Number.POSITIVE_INFINITY;
     const stopping = nowMs >= stopDeadlineMs;
-    for (const wait of this.#waits.values()) {
-      if (stopping || nowMs >= wait.deadlineMs) {
-        this.#waits.delete(wait.requestId);
-        wait.holder.onDeadline(wait, stopping);
-      } else if (wait.deadlineMs < this.#earliestDeadlineMs) {
-        this.#earliestDeadlineMs = wait.deadlineMs;
-      }
+    const late = this.#waits.filter(({ deadlineMs }) => stopping || nowMs >= deadlineMs);
+    for (const wait of late.sort(byArrival)) {
+      // The end of one may have ended another.
+      if (this.#waitOf(wait.ticket) !== wait) continue;
+      this.end(wait.ticket);
+      wait.holder.onDeadline(wait, stopping);
     }
+    this.#earliestDeadlineMs = this.#waits.reduce(
+      (earliestMs, { deadlineMs }) => Math.min(earliestMs, deadlineMs),
+      Number.POSITIVE_INFINITY,
+    );
   }
+
+  #waitOf(ticket: Ticket): Wait | undefined {
+    return this.has(ticket) ? this.#waits[ticket.place] : undefined;
+  }
+}
+
+function byArrival(one: Wait, other: Wait): number {
+  return one.ticket.arrival - other.ticket.arrival;
 }

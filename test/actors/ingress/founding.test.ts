@@ -37,7 +37,7 @@ describe("a node that founds a cluster, and was told of peers", () => {
   it("refuses in words what has waited long enough, and forgets what was cancelled", () => {
     const stepper = new Stepper({ peersAwaited: 2 });
     stepper.turn({ kind: "viewOpened", generation: 1 }, raft(ledWith("n1")));
-    stepper.turn(stepper.put(1000), stepper.put(1000), { kind: "cancelled", requestId: 2 });
+    stepper.turn(stepper.put(1000), stepper.put(1000), stepper.cancel(2));
     expect(stepper.ingress.pending).to.equal(1);
     expect(answersOf(stepper.tickAt(999))).to.deep.equal([]);
     expect(answersOf(stepper.tickAt(1000))).to.deep.equal(["1 NO_LEADER"]);

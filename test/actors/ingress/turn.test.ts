@@ -1,5 +1,6 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
+import { numberOf } from "../../support/numbered-tickets.ts";
 import {
   accepted,
   answersOf,
@@ -24,7 +25,7 @@ describe("ingress: writes", () => {
     expect(stepper.ingress.inFlight).to.equal(3);
     stepper.turn(accepted(1, 1));
     const { answers } = stepper.turn(store(applied(1, 3, 1, 2, 3)));
-    expect(answers.map(({ requestId, outcome }) => ({ requestId, outcome }))).to.deep.equal(
+    expect(answers.map(({ ticket, outcome }) => ({ requestId: numberOf(ticket), outcome }))).to.deep.equal(
       [1, 2, 3].map((id) => ({
         requestId: id,
         outcome: { kind: "applied", revision: id, result: { kind: "put", modRevision: id } },
@@ -170,10 +171,10 @@ describe("ingress: writes", () => {
     const stepper = new Stepper();
     stepper.lead(1, null);
     stepper.turn(stepper.put());
-    stepper.turn({ kind: "cancelled", requestId: 1 });
+    stepper.turn(stepper.cancel(1));
     expect(stepper.turn(raft(leadership(2, "n1"))).toRaft).to.deep.equal([]);
     stepper.turn(stepper.put());
-    stepper.turn({ kind: "cancelled", requestId: 2 }, accepted(1, 2));
+    stepper.turn(stepper.cancel(2), accepted(1, 2));
     expect(stepper.ingress.inFlight).to.equal(1);
     expect(answersOf(stepper.turn(store(applied(2, 1, 2))))).to.deep.equal([]);
     expect(stepper.ingress.inFlight).to.equal(0);
@@ -251,7 +252,7 @@ describe("ingress: milestones", () => {
     expect(first?.milestones).to.include({ askedAtMs: 10, takenAtMs: 20, decidedAtMs: 30 });
     stepper.nowMs = 40;
     const later = stepper.turn(store(applied(1, 2, 2))).answers;
-    expect(later.map(({ requestId }) => requestId)).to.deep.equal([2, 3]);
+    expect(later.map(({ ticket }) => numberOf(ticket))).to.deep.equal([2, 3]);
     for (const { milestones } of later) {
       expect(milestones).to.include({ askedAtMs: 10, takenAtMs: 20, decidedAtMs: 40 });
     }

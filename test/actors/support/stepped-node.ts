@@ -35,6 +35,7 @@ import { RowStateView } from "../../../src/storage/state/level-state-view.ts";
 import { MemoryStateStorage } from "../../../src/storage/state/memory-state-storage.ts";
 import type { PeerMessage } from "../../../src/transport/message-parser.ts";
 import type { MemoryLogFiles } from "../../storage/log/memory-log-files.ts";
+import { NumberedTicket, numberOf } from "../../support/numbered-tickets.ts";
 
 const endless = Number.POSITIVE_INFINITY;
 
@@ -162,7 +163,12 @@ export class SteppedNode {
   /** Gives the id under which the answer will stand in `answers`. */
   ask(request: IngressRequest): number {
     const requestId = ++this.#lastRequestId;
-    this.#mailboxes.ingress.push({ kind: "request", requestId, request, deadlineMs: endless });
+    this.#mailboxes.ingress.push({
+      kind: "request",
+      ticket: new NumberedTicket(requestId),
+      request,
+      deadlineMs: endless,
+    });
     return requestId;
   }
 
@@ -206,7 +212,7 @@ export class SteppedNode {
     const effects = this.#ingress.turn(inputs, { nowMs: this.#nowMs, appliedIndex, revision });
     for (const message of acrossThreads(effects.toRaft)) this.#mailboxes.raft.push({ kind: "fromIngress", message });
     for (const message of acrossThreads(effects.toStore)) this.#mailboxes.store.push({ kind: "ingress", message });
-    for (const { requestId, outcome } of effects.answers) this.answers.set(requestId, outcome);
+    for (const { ticket, outcome } of effects.answers) this.answers.set(numberOf(ticket), outcome);
     if (effects.openView === null) return;
     this.#mailboxes.ingress.push({ kind: "viewOpened", generation: effects.openView.generation });
   }

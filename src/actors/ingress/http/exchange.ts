@@ -9,7 +9,7 @@ import { BalsaError } from "../../../errors/balsa-error.ts";
 import type { ErrorCode } from "../../../errors/codes.ts";
 import { errorKinds } from "../../../errors/codes.ts";
 import type { Grant } from "../access/token-table.ts";
-import type { Answerer } from "../pending-requests.ts";
+import type { ExchangeTicket } from "../pending-requests.ts";
 import type { ReadAsk } from "../reads/read-ask.ts";
 import type { Milestones } from "../request.ts";
 import { resetConnection } from "./carrier.ts";
@@ -43,8 +43,8 @@ export class Exchange {
   readonly startedAtMs: number;
   readonly #accounts: Accounts;
   kind: RequestKind = "other";
-  /** 0 until the request waits for the node behind. */
-  requestId = 0;
+  /** Of what it last asked of the node behind; undefined until it has. */
+  ticket: ExchangeTicket | undefined = undefined;
   /** The token that it was sent with; undefined where it needs none. */
   grant: Grant | undefined = undefined;
   /** Who sent it, for the operator's log; empty when nobody knows. */
@@ -75,8 +75,6 @@ export class Exchange {
   receivedAtMs: number | undefined = undefined;
   /** Set when it was handed to raft, as its outcome comes back. */
   milestones: Milestones | null = null;
-  /** Who answers it once the node behind has; set when that is asked. */
-  answerer: Answerer | undefined = undefined;
   /** Set for reads of a key. */
   read: ReadAsk | undefined = undefined;
   /** Gives back the room that its body takes; set when that is here. More than one call changes nothing. */

@@ -9,7 +9,6 @@ import { StartError } from "../../../errors/balsa-error.ts";
 import type { Credentials } from "../../../tls/credentials.ts";
 import type { Backend } from "../backend.ts";
 import type { NamedCounts } from "../cache/groups.ts";
-import type { Milestones, Outcome } from "../request.ts";
 import { Router } from "../router.ts";
 import { isObservation } from "../routes.ts";
 import type { WatchCounts } from "../watches/watches.ts";
@@ -94,11 +93,6 @@ export class HttpServer {
     return this.#connections.size;
   }
 
-  /** Requests that wait for the node behind. */
-  get waiting(): number {
-    return this.#router.waiting;
-  }
-
   get watches(): WatchCounts {
     return this.#router.watches;
   }
@@ -131,11 +125,6 @@ export class HttpServer {
         resolve(typeof address === "object" && address !== null ? address.port : port);
       });
     });
-  }
-
-  /** Answers a request that was submitted to the backend; nothing when its client is gone. Null: it never went to raft. */
-  answer(requestId: number, outcome: Outcome, milestones: Milestones | null = null): void {
-    this.#router.answer(requestId, outcome, milestones);
   }
 
   /**

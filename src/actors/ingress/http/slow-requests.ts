@@ -79,10 +79,10 @@ function partsOf({ request }: Exchange): { readonly method: string; readonly tar
 
 /** Whole milliseconds. A stage that the request did not reach is not there; the last one ends now. */
 function stagesOf(exchange: Exchange, nowMs: number): { readonly totalMs: number } & SlowRequestFields {
-  const { startedAtMs, receivedAtMs = startedAtMs, requestId, milestones } = exchange;
+  const { startedAtMs, receivedAtMs = startedAtMs, ticket, milestones } = exchange;
   const between = (fromMs: number, toMs: number): number => Math.max(0, Math.round(toMs - fromMs));
   const totalMs = between(startedAtMs, nowMs);
-  if (requestId === 0) return { totalMs };
+  if (ticket === undefined) return { totalMs };
   const receiveMs = between(startedAtMs, receivedAtMs);
   if (milestones === null) return { totalMs, receiveMs, queueMs: between(receivedAtMs, nowMs) };
   const { askedAtMs, decidedAtMs } = milestones;

@@ -5,6 +5,7 @@
 
 import { keepAliveLeasesMax } from "../../../kv/limits.ts";
 import type { Parts } from "../parts.ts";
+import type { Ticket } from "../ticket.ts";
 import type { Holder, Wait } from "../waits.ts";
 import type { PendingWrite } from "../writes/batch.ts";
 import { lateness, queueFull } from "../writes/outcome.ts";
@@ -29,8 +30,8 @@ export class KeepAlives implements Holder {
     this.#writes = writes;
   }
 
-  onRequest(requestId: number, leaseId: number, deadlineMs: number): void {
-    const keepAlive = { requestId, deadlineMs, holder: this, leaseId, write: null };
+  onRequest(ticket: Ticket, leaseId: number, deadlineMs: number): void {
+    const keepAlive = { ticket, deadlineMs, holder: this, leaseId, write: null };
     this.#parts.waits.add(keepAlive);
     this.#gathered.push(keepAlive);
   }
@@ -41,7 +42,7 @@ export class KeepAlives implements Holder {
   /** Makes commands of what has come; to be called before the writes are flushed. */
   flush(): void {
     if (this.#gathered.length === 0) return;
-    const gathered = this.#gathered.filter(({ requestId }) => this.#parts.waits.has(requestId));
+    const gathered = this.#gathered.filter(({ ticket }) => this.#parts.waits.has(ticket));
     this.#gathered = [];
     let leases = new Map<number, PendingKeepAlive[]>();
     for (const keepAlive of gathered) {
@@ -64,26 +65,26 @@ export class KeepAlives implements Holder {
     const write = this.#writes.onShared({ operation }, deadlineMs, (outcome, milestones) => {
       const kept = outcome.kind === "applied" && outcome.result.kind === "leasesKept" ? outcome.result.leases : [];
       const ttls = new Map(kept.map(({ leaseId, ttlMs }) => [leaseId, ttlMs]));
-      for (const { requestId, leaseId } of sharing) {
-        if (!waits.has(requestId)) continue;
+      for (const { ticket, leaseId } of sharing) {
+        if (!waits.has(ticket)) continue;
         if (outcome.kind !== "applied") {
-          out.answer(requestId, outcome, milestones);
+          out.answer(ticket, outcome, milestones);
           continue;
         }
         const own = { leaseId, ttlMs: ttls.get(leaseId) ?? 0 };
         const result = { kind: "leasesKept", leases: [own] } as const;
-        out.answer(requestId, { kind: "applied", revision: outcome.revision, result }, milestones);
+        out.answer(ticket, { kind: "applied", revision: outcome.revision, result }, milestones);
       }
     });
     for (const keepAlive of sharing) {
       keepAlive.write = write;
-      if (write === null) out.answer(keepAlive.requestId, queueFull);
+      if (write === null) out.answer(keepAlive.ticket, queueFull);
     }
   }
 
   /** The command of all may wait on. It is not made yet when the time was over before this turn. */
-  onDeadline({ requestId, write }: PendingKeepAlive, stopping: boolean): void {
+  onDeadline({ ticket, write }: PendingKeepAlive, stopping: boolean): void {
     const { out, node } = this.#parts;
-    out.answer(requestId, lateness(write ?? unmade, node, stopping));
+    out.answer(ticket, lateness(write ?? unmade, node, stopping));
   }
 }

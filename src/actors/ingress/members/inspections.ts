@@ -7,6 +7,7 @@
 import type { Inspected, MemberProgress } from "../../protocol/ingress-raft.ts";
 import type { Parts } from "../parts.ts";
 import type { Barrier, ConfirmedReads } from "../reads/confirmed-reads.ts";
+import type { Ticket } from "../ticket.ts";
 import type { Holder, Wait } from "../waits.ts";
 import { describeMembers } from "./list.ts";
 
@@ -35,10 +36,10 @@ export class Inspections implements Holder {
     this.#reads = reads;
   }
 
-  onRequest(requestId: number, deadlineMs: number): void {
+  onRequest(ticket: Ticket, deadlineMs: number): void {
     const { nowMs, leadership } = this.#parts.node;
     const catchUpByMs = nowMs + catchUpMsMax;
-    const list: PendingList = { requestId, deadlineMs, holder: this, catchUpByMs, barrier: null };
+    const list: PendingList = { ticket, deadlineMs, holder: this, catchUpByMs, barrier: null };
     this.#pending.add(list);
     this.#parts.waits.add(list);
     if (leadership.leaderId === null || leadership.removed) this.#list(list);
@@ -64,10 +65,10 @@ export class Inspections implements Holder {
       if (!this.#pending.delete(list)) return;
       if (node.leadership.removed) {
         // Nobody tells this node of changes any more.
-        return out.refuse(list.requestId, "NO_LEADER", "this node was removed from the cluster: ask a member");
+        return out.refuse(list.ticket, "NO_LEADER", "this node was removed from the cluster: ask a member");
       }
       const body = { members: describeMembers(node.leadership, progress) };
-      out.answer(list.requestId, { kind: "done", body, created: false });
+      out.answer(list.ticket, { kind: "done", body, created: false });
     });
   }
 
@@ -87,7 +88,7 @@ export class Inspections implements Holder {
 
   onDeadline(list: PendingList): void {
     this.onCancelled(list);
-    this.#parts.out.refuse(list.requestId, "TIMEOUT", "the members' progress was not learned in time");
+    this.#parts.out.refuse(list.ticket, "TIMEOUT", "the members' progress was not learned in time");
   }
 
   onTick(): void {

@@ -18,6 +18,7 @@ import type { ProposalAccepted, ProposalRefused } from "../../protocol/ingress-r
 import type { Parts } from "../parts.ts";
 import type { Barrier, ConfirmedReads } from "../reads/confirmed-reads.ts";
 import type { MemberChange } from "../request.ts";
+import type { Ticket } from "../ticket.ts";
 import type { Holder, Wait } from "../waits.ts";
 import type { LeaderView } from "./leader-view.ts";
 import { judge, judgeAbsence, type Verdict } from "./verdict.ts";
@@ -80,13 +81,13 @@ export class Membership implements Holder {
     this.#view = view;
   }
 
-  onRequest(requestId: number, ask: ChangeAsk): void {
+  onRequest(ticket: Ticket, ask: ChangeAsk): void {
     if (this.#pending.size >= pendingChangesMax) {
-      this.#parts.out.refuse(requestId, "OVERLOADED", "too many changes of members wait at this node");
+      this.#parts.out.refuse(ticket, "OVERLOADED", "too many changes of members wait at this node");
       return;
     }
     const pending: PendingChange = {
-      requestId,
+      ticket,
       holder: this,
       ...ask,
       admittedMs: this.#parts.node.nowMs,
@@ -191,7 +192,7 @@ export class Membership implements Holder {
         if (pending.accepted > 0 && pending.ticksDone < spreadTicks && this.#parts.node.nowMs < pending.deadlineMs)
           return;
         this.onCancelled(pending);
-        this.#parts.out.answer(pending.requestId, {
+        this.#parts.out.answer(pending.ticket, {
           kind: "done",
           body: verdict.body,
           created: pending.change.kind === "join" && pending.accepted > 0,
@@ -269,6 +270,6 @@ export class Membership implements Holder {
 
   #refuse(pending: PendingChange, code: ErrorCode, detail: string): void {
     this.onCancelled(pending);
-    this.#parts.out.refuse(pending.requestId, code, detail);
+    this.#parts.out.refuse(pending.ticket, code, detail);
   }
 }

@@ -10,6 +10,7 @@
 import type { MemberProgress } from "../../protocol/ingress-raft.ts";
 import type { Parts } from "../parts.ts";
 import type { Barrier, ConfirmedReads } from "../reads/confirmed-reads.ts";
+import type { Ticket } from "../ticket.ts";
 import type { Holder, Wait } from "../waits.ts";
 import type { Inspections } from "./inspections.ts";
 import type { LeaderView } from "./leader-view.ts";
@@ -66,10 +67,10 @@ export class Transfers implements Holder {
     this.#view = view;
   }
 
-  onRequest(requestId: number, transferee: string, deadlineMs: number): void {
+  onRequest(ticket: Ticket, transferee: string, deadlineMs: number): void {
     const admittedMs = this.#parts.node.nowMs;
     const transfer: PendingTransfer = {
-      requestId,
+      ticket,
       deadlineMs,
       holder: this,
       transferee,
@@ -97,14 +98,14 @@ export class Transfers implements Holder {
   #advance(transfer: PendingTransfer): void {
     const { out, node } = this.#parts;
     const { leaderId, configuration } = node.leadership;
-    const { requestId, transferee } = transfer;
+    const { ticket, transferee } = transfer;
     if (leaderId === null) return;
     if (!Object.hasOwn(configuration.members, transferee)) {
       this.onCancelled(transfer);
-      out.refuse(requestId, "MEMBER_NOT_FOUND", `no member is called ${transferee}`);
+      out.refuse(ticket, "MEMBER_NOT_FOUND", `no member is called ${transferee}`);
     } else if (!configuration.voters.includes(transferee)) {
       this.onCancelled(transfer);
-      out.refuse(requestId, "BAD_REQUEST", `${transferee} is a learner and cannot lead`);
+      out.refuse(ticket, "BAD_REQUEST", `${transferee} is a learner and cannot lead`);
     } else if (leaderId === transferee) {
       this.#confirm(transfer);
     } else if (node.nowMs - transfer.askedAtMs >= repeatMs) {
@@ -157,9 +158,9 @@ export class Transfers implements Holder {
   }
 
   #answer(transfer: PendingTransfer): void {
-    const { requestId, transferee } = transfer;
+    const { ticket, transferee } = transfer;
     this.onCancelled(transfer);
-    this.#parts.out.answer(requestId, { kind: "done", body: { leader: transferee }, created: false });
+    this.#parts.out.answer(ticket, { kind: "done", body: { leader: transferee }, created: false });
   }
 
   onTick(): void {
@@ -168,10 +169,10 @@ export class Transfers implements Holder {
 
   onDeadline(transfer: PendingTransfer): void {
     const { out, node } = this.#parts;
-    const { requestId, transferee, healthy, takeover } = transfer;
+    const { ticket, transferee, healthy, takeover } = transfer;
     if (takeover?.confirmed === true && takeover.term === node.leadership.term) return this.#answer(transfer);
     this.onCancelled(transfer);
     const why = healthy ? "" : `; ${node.leadership.leaderId ?? "the leader"} does not hear it`;
-    out.refuse(requestId, "TIMEOUT", `${transferee} did not take over in time${why}`);
+    out.refuse(ticket, "TIMEOUT", `${transferee} did not take over in time${why}`);
   }
 }

@@ -11,6 +11,7 @@ import type { ReadGranted, ReadRefused } from "../../protocol/ingress-raft.ts";
 import type { Parts } from "../parts.ts";
 import { shuttingDown } from "../refusal.ts";
 import type { Milestones } from "../request.ts";
+import { Ticket } from "../ticket.ts";
 import type { Holder, Wait } from "../waits.ts";
 
 /** Rounds of each kind under way; with two, reads that arrive during one need not wait for its end. */
@@ -73,19 +74,19 @@ export class ConfirmedReads implements Holder {
     return this.#granted.length > 0 || this.#behind.length > 0;
   }
 
-  onRequest(requestId: number, stale: boolean, minRevision: number, deadlineMs: number): void {
-    this.#take(requestId, stale ? null : this.#linearizable, minRevision, deadlineMs);
+  onRequest(ticket: Ticket, stale: boolean, minRevision: number, deadlineMs: number): void {
+    this.#take(ticket, stale ? null : this.#linearizable, minRevision, deadlineMs);
   }
 
-  onLeaseRequest(requestId: number, minRevision: number, deadlineMs: number): void {
+  onLeaseRequest(ticket: Ticket, minRevision: number, deadlineMs: number): void {
     const lane = this.#parts.limits.leaseReads ? this.#byLease : this.#linearizable;
-    this.#take(requestId, lane, minRevision, deadlineMs);
+    this.#take(ticket, lane, minRevision, deadlineMs);
   }
 
   /** Without a lane, a read only waits for its revision. */
-  #take(requestId: number, lane: Lane | null, minRevision: number, deadlineMs: number): void {
+  #take(ticket: Ticket, lane: Lane | null, minRevision: number, deadlineMs: number): void {
     const read: PendingRead = {
-      requestId,
+      ticket,
       deadlineMs,
       holder: this,
       minRevision,
@@ -107,7 +108,7 @@ export class ConfirmedReads implements Holder {
   /** Calls back, unless it is cancelled, once everything is applied here that was answered anywhere before now. */
   barrier(onReached: () => void): Barrier {
     const read: PendingRead = {
-      requestId: 0,
+      ticket: new Ticket(),
       deadlineMs: Number.POSITIVE_INFINITY,
       holder: this,
       minRevision: 0,
@@ -172,10 +173,10 @@ export class ConfirmedReads implements Holder {
     const { out, node, waits } = this.#parts;
     const detail =
       "this node was removed from the cluster: ask a member, or this one for what it still has with level=stale";
-    for (const read of waits.heldBy(this) as Iterable<PendingRead>) {
+    for (const read of waits.heldBy(this) as readonly PendingRead[]) {
       if (read.behind) continue;
       read.settled = true;
-      out.refuse(read.requestId, "NO_LEADER", detail, decided(read.round, node.nowMs));
+      out.refuse(read.ticket, "NO_LEADER", detail, decided(read.round, node.nowMs));
     }
   }
 
@@ -245,9 +246,9 @@ export class ConfirmedReads implements Holder {
   onDeadline(read: PendingRead, stopping: boolean): void {
     const { out, node } = this.#parts;
     const milestones = decided(read.round, node.nowMs);
-    const refuse = (code: ErrorCode, detail: string): void => out.refuse(read.requestId, code, detail, milestones);
+    const refuse = (code: ErrorCode, detail: string): void => out.refuse(read.ticket, code, detail, milestones);
     read.settled = true;
-    if (stopping) out.answer(read.requestId, shuttingDown, milestones);
+    if (stopping) out.answer(read.ticket, shuttingDown, milestones);
     else if (read.behind) refuse("TOO_STALE", behindDetail(read.minRevision, node.revision));
     else if (node.leadership.leaderId === null) refuse("NO_LEADER", "no leader confirmed the read in time");
     else refuse("TIMEOUT", "the read was not confirmed, or not caught up with, in time");
@@ -256,7 +257,7 @@ export class ConfirmedReads implements Holder {
   #answer(read: PendingRead): void {
     const { out, node } = this.#parts;
     read.settled = true;
-    out.readable(read.requestId, decided(read.round, node.nowMs));
+    out.readable(read.ticket, decided(read.round, node.nowMs));
   }
 }
 

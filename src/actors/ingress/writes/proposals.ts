@@ -14,6 +14,7 @@ import { ById } from "../by-id.ts";
 import type { Parts } from "../parts.ts";
 import type { Refusal } from "../refusal.ts";
 import type { Outcome } from "../request.ts";
+import { Ticket } from "../ticket.ts";
 import type { Holder } from "../waits.ts";
 import { type Batch, batchOf, decided, type OnOutcome, type PendingWrite, slabOf } from "./batch.ts";
 import { Gathering } from "./gathering.ts";
@@ -69,24 +70,24 @@ export class Proposals implements Holder {
     return this.#wakeAtMs;
   }
 
-  onRequest(requestId: number, request: WriteRequest, deadlineMs: number): void {
+  onRequest(ticket: Ticket, request: WriteRequest, deadlineMs: number): void {
     const { space, leadership } = this.#parts.node;
     const tooNew = levelRefusal(request, leadership.configuration);
-    if (tooNew !== null) return this.#parts.out.answer(requestId, tooNew);
+    if (tooNew !== null) return this.#parts.out.answer(ticket, tooNew);
     if (space.refusing && addsData(request.operation)) {
-      return this.#parts.out.refuse(requestId, "STORAGE_FULL", storageFullDetail(space));
+      return this.#parts.out.refuse(ticket, "STORAGE_FULL", storageFullDetail(space));
     }
-    if (this.#enqueue(requestId, request, deadlineMs, null) === null) this.#parts.out.answer(requestId, queueFull);
+    if (this.#enqueue(ticket, request, deadlineMs, null) === null) this.#parts.out.answer(ticket, queueFull);
   }
 
   /** A write that several requests share; `onOutcome` is called once. Null when there is no room. */
   onShared(request: WriteRequest, deadlineMs: number, onOutcome: OnOutcome): PendingWrite | null {
-    return this.#enqueue(this.#parts.waits.nextSharedId(), request, deadlineMs, onOutcome);
+    return this.#enqueue(new Ticket(), request, deadlineMs, onOutcome);
   }
 
   /** Null when there is no room. */
   #enqueue(
-    requestId: number,
+    ticket: Ticket,
     { operation, principal, idempotency }: WriteRequest,
     deadlineMs: number,
     onOutcome: OnOutcome | null,
@@ -98,7 +99,7 @@ export class Proposals implements Holder {
     const command = encodeCommand(principal === undefined ? named : { ...named, principal });
     if (this.#bytes + command.length > pendingBytesMax) return null;
     const write: PendingWrite = {
-      requestId,
+      ticket,
       deadlineMs,
       holder: this,
       sequence,
@@ -261,10 +262,10 @@ export class Proposals implements Holder {
     this.#tell(write, outcomeOf(write, revision, resultFromWire(wire)));
   }
 
-  #tell({ requestId, onOutcome, batch }: PendingWrite, outcome: Outcome): void {
+  #tell({ ticket, onOutcome, batch }: PendingWrite, outcome: Outcome): void {
     const { out, node } = this.#parts;
     const milestones = decided(batch, node.nowMs);
-    if (onOutcome === null) out.answer(requestId, outcome, milestones);
+    if (onOutcome === null) out.answer(ticket, outcome, milestones);
     else onOutcome(outcome, milestones);
   }
 
@@ -316,7 +317,7 @@ export class Proposals implements Holder {
     write.settled = true;
     this.#bytes -= write.command.length;
     this.#bySequence.delete(write.sequence);
-    this.#parts.waits.end(write.requestId);
+    this.#parts.waits.end(write.ticket);
     if (write.batch !== null) this.#underWay.leave(write.batch, write);
   }
 }

@@ -39,7 +39,7 @@ describeEachWay("http: a connection with many requests at once", () => {
     while (answered < backend.submitted.length) {
       answered++;
       const requestId = backend.submitted[answered - 1]?.requestId ?? 0;
-      server.answer(requestId, { kind: "applied", revision: answered, result: { kind: "deleted", deleted: 0 } });
+      backend.answer(requestId, { kind: "applied", revision: answered, result: { kind: "deleted", deleted: 0 } });
     }
   }
 
@@ -119,7 +119,7 @@ describeEachWay("http: a connection with many requests at once", () => {
     await wereRead;
     expect(kinds().slice(3)).to.deep.equal(["read", "read"]);
     const deleted = submitted(6);
-    for (const { requestId } of backend.submitted.slice(3)) server.answer(requestId, { kind: "readable" });
+    for (const { requestId } of backend.submitted.slice(3)) backend.answer(requestId, { kind: "readable" });
     await deleted;
     expect(kinds().slice(5)).to.deep.equal(["delete"]);
     connection.socket.destroy();
@@ -226,7 +226,7 @@ describeEachWay("http: a client that waits for 100 Continue", () => {
     connection.socket.write(`PUT /key/a HTTP/1.1\r\n${host}${expecting}Content-Length: 4\r\n\r\n`);
     expect(await connection.until("\r\n\r\n")).to.equal("HTTP/1.1 100 Continue\r\n\r\n");
     backend.onSubmit = () => {
-      setImmediate(() => server.answer(1, { kind: "applied", revision: 7, result: { kind: "put", modRevision: 7 } }));
+      setImmediate(() => backend.answer(1, { kind: "applied", revision: 7, result: { kind: "put", modRevision: 7 } }));
     };
     connection.socket.write("body");
     expect(await connection.until('"7"')).to.match(/HTTP\/1\.1 204 /);
@@ -240,7 +240,7 @@ describeEachWay("http: a client that waits for 100 Continue", () => {
     });
     connection.socket.write(`${deletion}PUT /key/a HTTP/1.1\r\n${host}${expecting}Content-Length: 4\r\n\r\n`);
     await submitted;
-    server.answer(1, { kind: "applied", revision: 1, result: { kind: "deleted", deleted: 0 } });
+    backend.answer(1, { kind: "applied", revision: 1, result: { kind: "deleted", deleted: 0 } });
     expect(await connection.until("100 Continue")).to.match(/^HTTP\/1\.1 204 [^]*HTTP\/1\.1 100 Continue/);
     connection.socket.destroy();
   });

@@ -47,7 +47,7 @@ describeEachWay("http: more connections than are served", () => {
 
   it("still answers who asks how the node and its cluster are", async () => {
     backend.metrics = async () => ({ contentType: "text/plain", text: "up 1\n" });
-    backend.onSubmit = () => server.answer(1, { kind: "done", created: false, body: { members: [] } });
+    backend.onSubmit = () => backend.answer(1, { kind: "done", created: false, body: { members: [] } });
     const answers = {
       "/livez": { live: true },
       "/readyz": { ready: false, checks: backend.readiness() },

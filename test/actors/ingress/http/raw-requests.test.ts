@@ -111,7 +111,7 @@ describeEachWay("http: bytes on the wire", ({ tls }) => {
 
   it("does not answer a request whose body is complete in place of what follows it", async () => {
     backend.onSubmit = () =>
-      server.answer(1, { kind: "applied", revision: 1, result: { kind: "put", modRevision: 1 } });
+      backend.answer(1, { kind: "applied", revision: 1, result: { kind: "put", modRevision: 1 } });
     const put = "PUT /key/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2\r\n\r\nab";
     const reply = await exchangeRaw(port, `${put}BREW /key/a HTTP/1.1\r\nHost: localhost\r\n\r\n`);
     expect(reply).to.match(/^HTTP\/1\.1 204 [^]*HTTP\/1\.1 405 /);
@@ -167,7 +167,7 @@ describeEachWay("http: bytes on the wire", ({ tls }) => {
     expect(refused.headers["retry-after"]).to.equal("1");
 
     const second = submitted();
-    server.answer(1, { kind: "applied", revision: 1, result: { kind: "put", modRevision: 1 } });
+    backend.answer(1, { kind: "applied", revision: 1, result: { kind: "put", modRevision: 1 } });
     await waiting.until("HTTP/1.1 204");
     waiting.socket.write(put);
     await second;
@@ -243,7 +243,7 @@ describeEachWay("http: bytes on the wire", ({ tls }) => {
     await submitted;
     await ask(port, "GET", "/livez");
     expect(connection.received).to.equal("");
-    server.answer(1, { kind: "applied", revision: 1, result: { kind: "deleted", deleted: 1 } });
+    backend.answer(1, { kind: "applied", revision: 1, result: { kind: "deleted", deleted: 1 } });
     expect(await connection.closed()).to.match(/^HTTP\/1\.1 204 [^]*HTTP\/1\.1 400 /);
   });
 
@@ -255,7 +255,7 @@ describeEachWay("http: bytes on the wire", ({ tls }) => {
     connection.socket.end("DELETE /key/a HTTP/1.1\r\nHost: localhost\r\n\r\n");
     await submitted;
     await ask(port, "GET", "/livez");
-    server.answer(1, { kind: "applied", revision: 1, result: { kind: "deleted", deleted: 1 } });
+    backend.answer(1, { kind: "applied", revision: 1, result: { kind: "deleted", deleted: 1 } });
     expect(await connection.closed()).to.match(/^HTTP\/1\.1 204 /);
   });
 
@@ -274,7 +274,7 @@ describeEachWay("http: bytes on the wire", ({ tls }) => {
     connection.reset();
     await cancelled;
     expect(backend.cancelled).to.deep.equal([1]);
-    server.answer(1, { kind: "readable" });
+    backend.answer(1, { kind: "readable" });
     expect((await ask(port, "GET", "/livez")).status).to.equal(200);
   });
 
@@ -298,7 +298,7 @@ describeEachWay("http: bytes on the wire", ({ tls }) => {
     const stopped = server.stop(2000);
     waiting.socket.write("y");
     expect(await waiting.closed()).to.match(/^HTTP\/1\.1 503 [^]*Connection: close[^]*"code":"SHUTTING_DOWN"/);
-    server.answer(1, { kind: "applied", revision: 1, result: { kind: "deleted", deleted: 1 } });
+    backend.answer(1, { kind: "applied", revision: 1, result: { kind: "deleted", deleted: 1 } });
     expect(await busy.closed()).to.match(/^HTTP\/1\.1 204 [^]*Connection: close/);
     await stopped;
   });

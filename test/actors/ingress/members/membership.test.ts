@@ -3,6 +3,7 @@ import { describe, it } from "mocha";
 import { type Circumstances, judge } from "../../../../src/actors/ingress/members/verdict.ts";
 import type { Effects } from "../../../../src/actors/ingress/outbox.ts";
 import type { JoiningMember, MemberChange } from "../../../../src/actors/ingress/request.ts";
+import { Ticket } from "../../../../src/actors/ingress/ticket.ts";
 import { createIngress, type Ingress, type IngressInput } from "../../../../src/actors/ingress/turn.ts";
 import type { LeadershipChanged, RaftToIngress } from "../../../../src/actors/protocol/ingress-raft.ts";
 import { emptyConfiguration, type Member } from "../../../../src/raft/types.ts";
@@ -34,7 +35,7 @@ class Change {
     this.#turn({ kind: "viewOpened", generation: 1 });
     this.hear(leading);
     const request = { kind: "changeMembers", change, reachMsMax: 60_000 } as const;
-    this.#turn({ kind: "request", requestId: 1, request, deadlineMs: 60_000 });
+    this.#turn({ kind: "request", ticket: new Ticket(), request, deadlineMs: 60_000 });
   }
 
   hear(...messages: readonly RaftToIngress[]): Effects {

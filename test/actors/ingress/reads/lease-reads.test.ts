@@ -2,6 +2,7 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { ingressDefaults } from "../../../../src/actors/ingress/limits.ts";
 import type { IngressRequest } from "../../../../src/actors/ingress/request.ts";
+import { Ticket } from "../../../../src/actors/ingress/ticket.ts";
 import { createIngress, type Ingress, type IngressInput } from "../../../../src/actors/ingress/turn.ts";
 import type { IngressToRaft } from "../../../../src/actors/protocol/ingress-raft.ts";
 import { emptyConfiguration } from "../../../../src/raft/types.ts";
@@ -26,8 +27,8 @@ function ingressOf(leaseReads: boolean): Ingress {
 /** Asks all of that in one turn of an ingress whose node leads; gives what it asks of raft. */
 function asked(leaseReads: boolean, ...requests: readonly IngressRequest[]): readonly IngressToRaft[] {
   const ingress = ingressOf(leaseReads);
-  const inputs = requests.map((request, at): IngressInput => {
-    return { kind: "request", requestId: at + 1, request, deadlineMs: 1_000 };
+  const inputs = requests.map((request): IngressInput => {
+    return { kind: "request", ticket: new Ticket(), request, deadlineMs: 1_000 };
   });
   return ingress.turn([{ kind: "raft", messages: [led] }, ...inputs], { nowMs: 0, appliedIndex: 0, revision: 0 })
     .toRaft;
@@ -44,13 +45,14 @@ describe("ingress: stale reads", () => {
     const ingress = ingressOf(false);
     const request = { kind: "read", stale: true, minRevision: 1, redirect: false } as const;
     const seen = { nowMs: 0, appliedIndex: 0, revision: 0 };
+    const [gone, late] = [new Ticket(), new Ticket()];
     ingress.turn(
-      [1, 2].map((requestId) => ({ kind: "request", requestId, request, deadlineMs: 1_000 })),
+      [gone, late].map((ticket) => ({ kind: "request", ticket, request, deadlineMs: 1_000 })),
       seen,
     );
-    ingress.turn([{ kind: "cancelled", requestId: 1 }], seen);
+    ingress.turn([{ kind: "cancelled", ticket: gone }], seen);
     const { answers } = ingress.turn([{ kind: "tick" }], { ...seen, nowMs: 1_000 });
-    expect(answers.map(({ requestId }) => requestId)).to.deep.equal([2]);
+    expect(answers.map(({ ticket }) => ticket)).to.have.members([late]);
     expect(ingress.turn([{ kind: "raft", messages: [led] }], { ...seen, nowMs: 1_001 }).toRaft).to.deep.equal([]);
   });
 });

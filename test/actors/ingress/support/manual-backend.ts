@@ -5,8 +5,9 @@
 
 import type { Backend } from "../../../../src/actors/ingress/backend.ts";
 import { type HttpOptions, httpDefaults } from "../../../../src/actors/ingress/http/options.ts";
-import type { IngressRequest, ReadinessCheck } from "../../../../src/actors/ingress/request.ts";
+import type { IngressRequest, Outcome, ReadinessCheck } from "../../../../src/actors/ingress/request.ts";
 import { Settings } from "../../../../src/actors/ingress/settings.ts";
+import type { Ticket } from "../../../../src/actors/ingress/ticket.ts";
 import { MemoryView } from "./memory-view.ts";
 import { presentTls } from "./ways.ts";
 
@@ -14,7 +15,7 @@ import { presentTls } from "./ways.ts";
 export class ManualBackend implements Backend {
   readonly state: MemoryView = new MemoryView();
   readonly settings: Settings = new Settings();
-  readonly submitted: { readonly requestId: number; readonly request: IngressRequest }[] = [];
+  readonly submitted: { readonly requestId: number; readonly ticket: Ticket; readonly request: IngressRequest }[] = [];
   readonly cancelled: number[] = [];
   onSubmit: () => void = () => undefined;
   onCancel: () => void = () => undefined;
@@ -35,12 +36,16 @@ export class ManualBackend implements Backend {
   nowMs(): number {
     return 0;
   }
-  submit(requestId: number, request: IngressRequest): void {
-    this.submitted.push({ requestId, request });
+  submit(ticket: Ticket, request: IngressRequest): void {
+    this.submitted.push({ requestId: this.submitted.length + 1, ticket, request });
     this.onSubmit();
   }
-  cancel(requestId: number): void {
-    this.cancelled.push(requestId);
+  /** Requests are counted from 1. */
+  answer(requestId: number, outcome: Outcome): void {
+    this.submitted[requestId - 1]?.ticket.onOutcome(outcome, null);
+  }
+  cancel(ticket: Ticket): void {
+    this.cancelled.push(this.submitted.findIndex((each) => each.ticket === ticket) + 1);
     this.onCancel();
   }
   credentialsOf(): ReturnType<Backend["credentialsOf"]> {

@@ -17,6 +17,7 @@ import type { BatchApplied, StoreToIngress } from "../../../../src/actors/protoc
 import { decodeCommand } from "../../../../src/codec/command.ts";
 import { resultToWire } from "../../../../src/kv/result.ts";
 import { emptyConfiguration } from "../../../../src/raft/types.ts";
+import { NumberedTicket, numberOf } from "../../../support/numbered-tickets.ts";
 
 export const limits: IngressLimits = {
   nodeId: "n1",
@@ -38,7 +39,7 @@ export const linearizable: IngressRequest = { kind: "read", stale: false, minRev
 export class Stepper {
   readonly ingress: Ingress;
   nowMs = 0;
-  #requests = 0;
+  readonly #tickets: NumberedTicket[] = [];
 
   constructor(changes: Partial<IngressLimits> = {}) {
     this.ingress = createIngress({ ...limits, ...changes });
@@ -54,7 +55,16 @@ export class Stepper {
   }
 
   ask(request: IngressRequest, timeoutMs = 1000): IngressInput {
-    return { kind: "request", requestId: ++this.#requests, request, deadlineMs: this.nowMs + timeoutMs };
+    const ticket = new NumberedTicket(this.#tickets.length + 1);
+    this.#tickets.push(ticket);
+    return { kind: "request", ticket, request, deadlineMs: this.nowMs + timeoutMs };
+  }
+
+  /** The client of that request is gone. They are counted from 1. */
+  cancel(requestId: number): IngressInput {
+    const ticket = this.#tickets[requestId - 1];
+    if (ticket === undefined) throw new Error(`there is no request ${requestId}`);
+    return { kind: "cancelled", ticket };
   }
 
   /** `key`: its idempotency key, empty for none. */
@@ -123,8 +133,8 @@ export function sequencesOf(propose: Propose | undefined): number[] {
 
 /** `requestId code` of what was refused, `requestId kind` of the rest. */
 export function answersOf(effects: Effects): string[] {
-  return effects.answers.map(({ requestId, outcome }) =>
-    outcome.kind === "refused" ? `${requestId} ${outcome.code}` : `${requestId} ${outcome.kind}`,
+  return effects.answers.map(({ ticket, outcome }) =>
+    outcome.kind === "refused" ? `${numberOf(ticket)} ${outcome.code}` : `${numberOf(ticket)} ${outcome.kind}`,
   );
 }
 

@@ -3,6 +3,7 @@ import { describe, it } from "mocha";
 import type { IngressInput } from "../../../../src/actors/ingress/turn.ts";
 import { decodeCommand } from "../../../../src/codec/command.ts";
 import { resultToWire } from "../../../../src/kv/result.ts";
+import { numberOf } from "../../../support/numbered-tickets.ts";
 import {
   accepted,
   answersOf,
@@ -122,7 +123,7 @@ describe("ingress: keep-alives", () => {
     expect(operation).to.deep.equal({ kind: "leaseKeepAlive", leaseIds: [7, 9] });
     stepper.turn(accepted(1, 1));
     const { answers } = stepper.turn(kept([7, 5000], [9, 0]));
-    expect(answers.map(({ requestId, outcome }) => [requestId, outcome])).to.deep.equal(
+    expect(answers.map(({ ticket, outcome }) => [numberOf(ticket), outcome])).to.deep.equal(
       (
         [
           [1, 7, 5000],
@@ -148,7 +149,7 @@ describe("ingress: keep-alives", () => {
     const stepper = new Stepper();
     stepper.lead();
     stepper.turn(ask(stepper, 7, 100), ask(stepper, 8, 1000), ask(stepper, 9, 1000));
-    stepper.turn(accepted(1, 1), { kind: "cancelled", requestId: 3 });
+    stepper.turn(accepted(1, 1), stepper.cancel(3));
     expect(answersOf(stepper.tickAt(100))).to.deep.equal(["1 TIMEOUT"]);
     expect(answersOf(stepper.turn(kept([7, 5], [8, 5], [9, 5])))).to.deep.equal(["2 applied"]);
     expect(stepper.ingress.pending).to.equal(0);

@@ -1,0 +1,20 @@
+/**
+ * @module
+ * Tickets that tests call by numbers.
+ */
+
+import { Ticket } from "../../src/actors/ingress/ticket.ts";
+
+export class NumberedTicket extends Ticket {
+  readonly requestId: number;
+
+  constructor(requestId: number) {
+    super();
+    this.requestId = requestId;
+  }
+}
+
+export function numberOf(ticket: Ticket): number {
+  if (ticket instanceof NumberedTicket) return ticket.requestId;
+  throw new Error("a ticket that no client has");
+}
