@@ -61,6 +61,7 @@ function isForData(request: IngressRequest): boolean {
       return true;
     case "read":
       return !request.stale;
+    case "settings":
     case "changeMembers":
     case "transfer":
     case "members":

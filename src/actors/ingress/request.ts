@@ -53,6 +53,8 @@ export type IngressRequest =
     }
   /** As a read that is not stale, but the leader's lease will do. */
   | { readonly kind: "leaseRead"; readonly minRevision: number; readonly redirect: boolean }
+  /** Readable once the cluster's settings are known here as of that entry of the log. */
+  | { readonly kind: "settings"; readonly index: number }
   | {
       readonly kind: "changeMembers";
       readonly change: MemberChange;

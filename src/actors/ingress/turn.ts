@@ -22,6 +22,7 @@ import { ConfirmedReads } from "./reads/confirmed-reads.ts";
 import { Redirects } from "./redirects.ts";
 import type { IngressRequest } from "./request.ts";
 import { Settings } from "./settings.ts";
+import { SettingsWaits } from "./settings-waits.ts";
 import type { Ticket } from "./ticket.ts";
 import { Waits } from "./waits.ts";
 import { Proposals } from "./writes/proposals.ts";
@@ -69,6 +70,7 @@ export class Ingress {
   readonly #reads: ConfirmedReads;
   readonly #redirects: Redirects;
   readonly #levelWaits: LevelWaits;
+  readonly #settingsWaits: SettingsWaits;
   readonly #membership: Membership;
   readonly #transfers: Transfers;
   readonly #inspections: Inspections;
@@ -100,6 +102,7 @@ export class Ingress {
     this.#reads = new ConfirmedReads(parts);
     this.#redirects = new Redirects(parts);
     this.#levelWaits = new LevelWaits(parts);
+    this.#settingsWaits = new SettingsWaits(parts, this.settings);
     this.#inspections = new Inspections(parts, this.#reads);
     const view = new LeaderView(parts, this.#inspections);
     this.#membership = new Membership(parts, this.#reads, view);
@@ -205,6 +208,8 @@ export class Ingress {
         return this.#reads.onRequest(ticket, request.stale, request.minRevision, deadlineMs);
       case "leaseRead":
         return this.#reads.onLeaseRequest(ticket, request.minRevision, deadlineMs);
+      case "settings":
+        return this.#settingsWaits.onRequest(ticket, request, deadlineMs);
       case "changeMembers": {
         const { change, reachMsMax } = request;
         return this.#membership.onRequest(ticket, { change, deadlineMs, reachMsMax });
@@ -269,7 +274,8 @@ export class Ingress {
         return;
       case "settingsChanged":
         node.appliedIndex = Math.max(node.appliedIndex, message.appliedIndex);
-        return this.settings.take(message);
+        this.settings.take(message);
+        return this.#settingsWaits.onSettingsChanged();
       case "batchApplied":
         node.appliedIndex = Math.max(node.appliedIndex, message.appliedIndex);
         node.revision = Math.max(node.revision, message.revision);

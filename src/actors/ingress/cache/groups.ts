@@ -3,7 +3,6 @@
  * The cache groups of this node: those of the cluster, and those whose values its program gives.
  */
 
-import { BalsaError } from "../../../errors/balsa-error.ts";
 import type { StateView } from "../../../kv/state-view.ts";
 import type { ProgramCache } from "../../protocol/config.ts";
 import type { SettingsView } from "../settings.ts";
@@ -43,9 +42,6 @@ export interface Entry {
 export interface NamedCounts extends GroupCounts {
   readonly name: string;
 }
-
-/** Less than the time after which another node passes over this one. */
-const knowMsMax = 500;
 
 export class CacheGroups {
   readonly #parts: GroupParts;
@@ -87,23 +83,6 @@ export class CacheGroups {
 
   knows(index: number): boolean {
     return this.#parts.documents.appliedIndex >= index;
-  }
-
-  /** Waits until this node knows the groups as of this entry of the log. Rejects with TOO_STALE when that takes long. */
-  async know(index: number): Promise<void> {
-    const { documents } = this.#parts;
-    await new Promise<void>((resolve, reject) => {
-      const end = (settle: () => void): void => {
-        clearTimeout(timer);
-        endListening();
-        settle();
-      };
-      const endListening = documents.onChange("caches", () => {
-        if (this.knows(index)) end(resolve);
-      });
-      const late = new BalsaError("TOO_STALE", "this node does not know these settings of the group yet");
-      const timer = setTimeout(() => end(() => reject(late)), knowMsMax);
-    });
   }
 
   #sorted(): readonly (readonly [string, Entry])[] {

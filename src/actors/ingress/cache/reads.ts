@@ -23,6 +23,8 @@ import {
 } from "./peers.ts";
 
 const noParameters: readonly string[] = [];
+/** Less than the time after which another node passes over this one. */
+const settingsWaitMsMax = silenceMs / 2;
 
 /** An answer from memory. */
 interface Ready {
@@ -88,10 +90,8 @@ export class CacheReads {
     exchange: Exchange,
     { path, query, groupIndex }: { readonly path: string; readonly query: string; readonly groupIndex: number },
   ): void {
-    this.#groups
-      .know(groupIndex)
-      .then(() => this.onGet(exchange, path, query))
-      .catch((error: unknown) => this.#requests.fail(exchange, error));
+    const settings = { kind: "settings", index: groupIndex } as const;
+    this.#requests.submit(exchange, { answer: () => this.onGet(exchange, path, query) }, settings, settingsWaitMsMax);
   }
 
   /** Waits until this node has applied the revision. */

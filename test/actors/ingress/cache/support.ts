@@ -7,12 +7,17 @@ import type { GroupCounts } from "../../../../src/actors/ingress/cache/group.ts"
 import type { CacheMember } from "../../../../src/actors/ingress/cache/peers.ts";
 import type { HttpOptions } from "../../../../src/actors/ingress/http/options.ts";
 import { HttpServer } from "../../../../src/actors/ingress/http/server.ts";
+import type { Effects } from "../../../../src/actors/ingress/outbox.ts";
+import type { IngressRequest } from "../../../../src/actors/ingress/request.ts";
 import { Settings } from "../../../../src/actors/ingress/settings.ts";
+import type { Ticket } from "../../../../src/actors/ingress/ticket.ts";
+import type { IngressInput } from "../../../../src/actors/ingress/turn.ts";
 import type { WireSetting } from "../../../../src/actors/protocol/store-ingress.ts";
 import { ownerOf } from "../../../../src/cache/owners.ts";
 import type { PortTls } from "../../../../src/tls/mode.ts";
 import { ask, type Reply } from "../support/client.ts";
 import { ManualBackend, manualOptions } from "../support/manual-backend.ts";
+import { Stepper, store } from "../support/stepper.ts";
 import { type Answer, PlayedServer } from "./played-server.ts";
 
 /** The groups of the cluster, as each node knows them. */
@@ -34,6 +39,8 @@ const patient = { headersTimeoutMs: 10_000, requestTimeoutMs: 10_000 };
 class CacheBackend extends ManualBackend {
   override readonly settings: Documents;
   readonly #members: readonly CacheMember[];
+  /** Has the requests that wait for settings. */
+  readonly #stepper = new Stepper();
   /** Of both ports. */
   tls: PortTls = { mode: "off" };
 
@@ -41,6 +48,23 @@ class CacheBackend extends ManualBackend {
     super();
     this.settings = settings;
     this.#members = members;
+    settings.onChange("caches", () => this.#turn());
+  }
+
+  override submit(ticket: Ticket, request: IngressRequest, deadlineMs: number): void {
+    if (request.kind !== "settings") return super.submit(ticket, request, deadlineMs);
+    this.#turn({ kind: "request", ticket, request, deadlineMs });
+    setTimeout(() => this.#answer(this.#stepper.tickAt(deadlineMs)), deadlineMs - performance.now()).unref();
+  }
+
+  #turn(...inputs: readonly IngressInput[]): void {
+    const { appliedIndex } = this.settings;
+    const known = store({ kind: "settingsChanged", whole: false, settings: [], appliedIndex });
+    setImmediate(() => this.#answer(this.#stepper.turn(known, ...inputs)));
+  }
+
+  #answer({ answers }: Effects): void {
+    for (const { ticket, outcome } of answers) ticket.onOutcome(outcome, null);
   }
 
   override credentialsOf(): PortTls {

@@ -36,7 +36,7 @@ export class ManualBackend implements Backend {
   nowMs(): number {
     return 0;
   }
-  submit(ticket: Ticket, request: IngressRequest): void {
+  submit(ticket: Ticket, request: IngressRequest, _deadlineMs: number): void {
     this.submitted.push({ requestId: this.submitted.length + 1, ticket, request });
     this.onSubmit();
   }
