@@ -36,7 +36,7 @@ export interface Backend {
   /** As applied here; this node is among them unless it was removed. */
   members(): readonly CacheMember[];
   /** The value of a key from a function of the program; null when there is none. */
-  loadFromProgram(group: string, key: string): Promise<Uint8Array | null>;
+  loadFromProgram(group: string, key: string, timeoutMs: number): Promise<Uint8Array | null>;
   /** The client is gone. */
   cancel(ticket: Ticket): void;
   /** The body of `GET /status`. */

@@ -239,9 +239,9 @@ class IngressThread implements RunningActor, Backend {
     return Object.entries(members).map(([id, { httpAddr }]) => ({ id, httpAddr }));
   }
 
-  loadFromProgram(group: string, key: string): Promise<Uint8Array | null> {
+  loadFromProgram(group: string, key: string, timeoutMs: number): Promise<Uint8Array | null> {
     this.#program ??= new ProgramLoads(this.#context.edge<MainToIngress, IngressToMain>("main"));
-    return this.#program.load(group, key);
+    return this.#program.load(group, key, timeoutMs);
   }
 
   submit(ticket: Ticket, request: IngressRequest, deadlineMs: number): void {

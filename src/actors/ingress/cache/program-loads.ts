@@ -4,8 +4,11 @@
  */
 
 import type { Edge } from "../../../actor/edge.ts";
+import { within } from "../../../cache/loads.ts";
 import { unreachable } from "../../../errors/assert.ts";
 import type { IngressToMain, MainToIngress } from "../../protocol/main-ingress.ts";
+
+type EdgeToMain = Pick<Edge<MainToIngress, IngressToMain>, "send" | "onMessages" | "close">;
 
 interface Waiting {
   resolve(value: Uint8Array | null): void;
@@ -13,35 +16,40 @@ interface Waiting {
 }
 
 export class ProgramLoads {
-  readonly #edge: Edge<MainToIngress, IngressToMain>;
+  readonly #edge: EdgeToMain;
   readonly #waiting = new Map<number, Waiting>();
   #lastLoadId = 0;
 
-  constructor(edge: Edge<MainToIngress, IngressToMain>) {
+  constructor(edge: EdgeToMain) {
     this.#edge = edge;
     edge.onMessages((messages) => {
       for (const message of messages) this.#onMessage(message);
     });
   }
 
-  /** Null when there is no such key; rejects when the function failed. */
-  load(group: string, key: string): Promise<Uint8Array | null> {
+  /** Loads that the program has not answered, and whose time is not over. */
+  get size(): number {
+    return this.#waiting.size;
+  }
+
+  /** Null when there is no such key. Rejects when the function failed, and with TIMEOUT when it is late. */
+  load(group: string, key: string, timeoutMs: number): Promise<Uint8Array | null> {
     const loadId = ++this.#lastLoadId;
-    return new Promise((resolve, reject) => {
+    const loading = new Promise<Uint8Array | null>((resolve, reject) => {
       this.#waiting.set(loadId, { resolve, reject });
       this.#edge.send([{ kind: "loadValue", loadId, group, key }]);
     });
+    // The function may never end.
+    return within(loading, timeoutMs).finally(() => this.#waiting.delete(loadId));
   }
 
   close(): void {
     this.#edge.close();
     for (const waiting of this.#waiting.values()) waiting.reject(new Error("this node is shutting down"));
-    this.#waiting.clear();
   }
 
   #onMessage(message: MainToIngress): void {
     const waiting = this.#waiting.get(message.loadId);
-    this.#waiting.delete(message.loadId);
     switch (message.kind) {
       case "valueLoaded":
         // A copy: a view would keep its whole frame.

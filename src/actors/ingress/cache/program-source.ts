@@ -4,13 +4,12 @@
  */
 
 import { isUtf8 } from "node:buffer";
-import { within } from "../../../cache/loads.ts";
 import { BalsaError } from "../../../errors/balsa-error.ts";
 import { keyBytes } from "./key.ts";
 import { type Source, sourceFailed, sourceTooSlow } from "./source.ts";
 
-/** Null when there is no such key; rejects when the function threw. */
-export type LoadFromProgram = (group: string, key: string) => Promise<Uint8Array | null>;
+/** Null when there is no such key. Rejects when the function threw, and with TIMEOUT when it is late. */
+export type LoadFromProgram = (group: string, key: string, timeoutMs: number) => Promise<Uint8Array | null>;
 
 export class ProgramSource implements Source {
   readonly #group: string;
@@ -28,7 +27,7 @@ export class ProgramSource implements Source {
     const bytes = Buffer.from(keyBytes(key));
     if (!isUtf8(bytes)) return null;
     try {
-      return await within(this.#load(this.#group, bytes.toString()), this.#timeoutMs);
+      return await this.#load(this.#group, bytes.toString(), this.#timeoutMs);
     } catch (error) {
       if (error instanceof BalsaError) throw sourceTooSlow(this.#timeoutMs);
       throw sourceFailed("the function of this group failed; the program's log says why");

@@ -33,7 +33,7 @@ export class CacheRequests {
     this.groups = new CacheGroups({
       ...options,
       documents: backend.settings,
-      loadFromProgram: (group, key) => backend.loadFromProgram(group, key),
+      loadFromProgram: (group, key, timeoutMs) => backend.loadFromProgram(group, key, timeoutMs),
       view: () => backend.view(),
       peers: this.#peers,
       caller: this.#caller,
