@@ -8,34 +8,6 @@ import type { Right } from "./access/access.ts";
 import type { Exchange } from "./http/exchange.ts";
 import type { Subjects } from "./subjects.ts";
 
-export type RouteName =
-  | "key"
-  | "pairs"
-  | "keys"
-  | "txn"
-  | "compact"
-  | "leases"
-  | "lease"
-  | "keepAlive"
-  | "session"
-  | "watch"
-  | "join"
-  | "remove"
-  | "members"
-  | "member"
-  | "promote"
-  | "transfer"
-  | "status"
-  | "livez"
-  | "readyz"
-  | "metrics"
-  | "snapshot"
-  | "tokens"
-  | "token"
-  | "cached"
-  | "caches"
-  | "cache";
-
 type Method = "GET" | "PUT" | "POST" | "PATCH" | "DELETE";
 
 /** Where a request was sent. */
@@ -75,147 +47,120 @@ function data(answer: Handler): Endpoint {
 }
 
 interface RouteEntry {
-  /** `:id` stands for one segment, `*` for all that follows. */
-  readonly path: string;
   /** Who takes GET takes HEAD. */
   readonly methods: Readonly<Partial<Record<Method, Endpoint>>>;
   /** Whether reading it says how the node and its cluster are. That is answered even when the node takes nothing else. */
   readonly observes?: true;
 }
 
-const table: Readonly<Record<RouteName, RouteEntry>> = {
-  key: {
-    path: "/key/*",
+/** By path. `:id` stands for one segment, and a last `/*` for all that follows, if anything does. */
+const table: Readonly<Record<`/${string}`, RouteEntry>> = {
+  "/key/*": {
     methods: {
       GET: data(({ keyReads }, exchange, { path, query }) => keyReads.onRequest(exchange, path, query)),
       PUT: data(({ keyWrites }, exchange, { path, query }) => keyWrites.onKey(exchange, "PUT", path, query)),
       DELETE: data(({ keyWrites }, exchange, { path, query }) => keyWrites.onKey(exchange, "DELETE", path, query)),
     },
   },
-  pairs: {
-    path: "/key",
+  "/key": {
     methods: { POST: data(({ keyWrites }, exchange, { query }) => keyWrites.onPairs(exchange, query)) },
   },
-  keys: {
-    path: "/keys",
+  "/keys": {
     methods: {
       GET: data(({ keyLists }, exchange, { query }) => keyLists.onRequest(exchange, query)),
       DELETE: data(({ keyWrites }, exchange, { query }) => keyWrites.onDeleteRange(exchange, query)),
     },
   },
-  txn: {
-    path: "/txn",
+  "/txn": {
     methods: { POST: data(({ transactions }, exchange, { query }) => transactions.onRequest(exchange, query)) },
   },
-  compact: {
-    path: "/compact",
+  "/compact": {
     methods: { POST: admin(({ keyWrites }, exchange, { query }) => keyWrites.onCompact(exchange, query)) },
   },
-  leases: {
-    path: "/lease",
+  "/lease": {
     methods: {
       GET: data(({ leases }, exchange, { query }) => leases.onList(exchange, query)),
       POST: data(({ leases }, exchange, { query }) => leases.onGrant(exchange, query)),
     },
   },
-  lease: {
-    path: "/lease/:id",
+  "/lease/:id": {
     methods: {
       GET: data(({ leases }, exchange, { id, query }) => leases.onGet(exchange, id, query)),
       DELETE: data(({ leases }, exchange, { id, query }) => leases.onRevoke(exchange, id, query)),
     },
   },
-  keepAlive: {
-    path: "/lease/:id/keepalive",
+  "/lease/:id/keepalive": {
     methods: { POST: data(({ leases }, exchange, { id, query }) => leases.onKeepAlive(exchange, id, query)) },
   },
-  session: {
-    path: "/session",
+  "/session": {
     methods: { POST: data(({ writeSessions }, exchange, { query }) => writeSessions.onOpen(exchange, query)) },
   },
-  watch: {
-    path: "/watch",
+  "/watch": {
     methods: { GET: data(({ watches }, exchange, { query }) => watches.onRequest(exchange, query)) },
   },
-  join: {
-    path: "/join",
+  "/join": {
     methods: { POST: admin(({ members }, exchange, { query }) => members.onJoin(exchange, query)) },
   },
-  remove: {
-    path: "/remove",
+  "/remove": {
     methods: { POST: admin(({ members }, exchange, { query }) => members.onRemove(exchange, query)) },
   },
-  members: {
-    path: "/cluster/members",
+  "/cluster/members": {
     methods: {
       GET: observe(({ members }, exchange, { query }) => members.onList(exchange, query)),
       POST: admin(({ members }, exchange, { query }) => members.onCreate(exchange, query)),
     },
     observes: true,
   },
-  member: {
-    path: "/cluster/members/:id",
+  "/cluster/members/:id": {
     methods: {
       PATCH: admin(({ members }, exchange, { id, query }) => members.onUpdate(exchange, id, query)),
       DELETE: admin(({ members }, exchange, { id, query }) => members.onDelete(exchange, id, query)),
     },
   },
-  promote: {
-    path: "/cluster/members/:id/promote",
+  "/cluster/members/:id/promote": {
     methods: { POST: admin(({ members }, exchange, { id, query }) => members.onPromote(exchange, id, query)) },
   },
-  transfer: {
-    path: "/cluster/transfer",
+  "/cluster/transfer": {
     methods: { POST: admin(({ members }, exchange, { query }) => members.onTransfer(exchange, query)) },
   },
-  status: {
-    path: "/status",
+  "/status": {
     methods: { GET: observe(({ node }, exchange, { query }) => node.onStatus(exchange, query)) },
     observes: true,
   },
-  livez: {
-    path: "/livez",
+  "/livez": {
     methods: { GET: open(({ node }, exchange, { query }) => node.onLive(exchange, query)) },
     observes: true,
   },
-  readyz: {
-    path: "/readyz",
+  "/readyz": {
     methods: { GET: open(({ node }, exchange, { query }) => node.onReady(exchange, query)) },
     observes: true,
   },
-  metrics: {
-    path: "/metrics",
+  "/metrics": {
     methods: { GET: observe(({ node }, exchange, { query }) => node.onMetrics(exchange, query)) },
     observes: true,
   },
-  snapshot: {
-    path: "/snapshot",
+  "/snapshot": {
     methods: { GET: admin(({ backups }, exchange, { query }) => backups.onRequest(exchange, query)) },
   },
-  tokens: {
-    path: "/token",
+  "/token": {
     methods: {
       GET: admin(({ tokens }, exchange, { query }) => tokens.onList(exchange, query)),
       POST: admin(({ tokens }, exchange, { query }) => tokens.onCreate(exchange, query)),
     },
   },
-  token: {
-    path: "/token/:id",
+  "/token/:id": {
     methods: { DELETE: admin(({ tokens }, exchange, { id, query }) => tokens.onRevoke(exchange, id, query)) },
   },
-  cached: {
-    path: "/_geecache/*",
+  "/_geecache/*": {
     methods: {
       GET: data(({ caches }, exchange, { path, query }) => caches.onGet(exchange, path, query)),
       DELETE: data(({ caches }, exchange, { path, query }) => caches.onForget(exchange, path, query)),
     },
   },
-  caches: {
-    path: "/cache",
+  "/cache": {
     methods: { GET: observe(({ caches }, exchange, { query }) => caches.onList(exchange, query)) },
   },
-  cache: {
-    path: "/cache/:id",
+  "/cache/:id": {
     methods: {
       GET: observe(({ caches }, exchange, { id, query }) => caches.onShow(exchange, id, query)),
       PUT: admin(({ groupWrites }, exchange, { id, query }) => groupWrites.onPut(exchange, id, query)),
@@ -225,10 +170,15 @@ const table: Readonly<Record<RouteName, RouteEntry>> = {
 };
 
 export interface Route {
-  readonly name: RouteName;
   /** By the method as it was sent. */
   readonly endpoints: ReadonlyMap<string, Endpoint>;
   readonly observes: boolean;
+}
+
+interface Subtree {
+  /** Ends with a slash. */
+  readonly prefix: string;
+  readonly found: Found;
 }
 
 interface Pattern {
@@ -238,14 +188,15 @@ interface Pattern {
 
 /** Every way into the node: for the test that tries each with each kind of token. */
 export function everyEndpoint(): readonly { readonly path: string; readonly method: string; readonly right: Right }[] {
-  return Object.values(table).flatMap(({ path, methods }) =>
+  return Object.entries(table).flatMap(([path, { methods }]) =>
     Object.entries(methods).map(([method, { right }]) => ({ path, method, right })),
   );
 }
 
 const byPath = new Map<string, Route>();
+const subtrees: Subtree[] = [];
 const patterns: Pattern[] = [];
-for (const [name, { path, methods, observes = false }] of Object.entries(table)) {
+for (const [path, { methods, observes = false }] of Object.entries(table)) {
   const endpoints = new Map(
     Object.entries(methods).flatMap(([method, endpoint]): [string, Endpoint][] =>
       method === "GET"
@@ -256,13 +207,17 @@ for (const [name, { path, methods, observes = false }] of Object.entries(table))
         : [[method, endpoint]],
     ),
   );
-  const route: Route = { name: name as RouteName, endpoints, observes };
+  const route: Route = { endpoints, observes };
   if (path.includes(":id")) patterns.push({ form: new RegExp(`^${path.replace(":id", "([^/]+)")}$`), route });
+  else if (path.endsWith("/*")) addSubtree(path.slice(0, -2), route);
   else byPath.set(path, route);
 }
 
-const keyRoute = byPath.get("/key/*");
-const cachedRoute = byPath.get("/_geecache/*");
+/** Its root belongs to it, unless that has an entry of its own. */
+function addSubtree(root: string, route: Route): void {
+  subtrees.push({ prefix: `${root}/`, found: { route, id: "" } });
+  if (!Object.hasOwn(table, root)) byPath.set(root, route);
+}
 
 /** What any path takes, for a request whose path was not read. */
 export const knownMethods = "GET, HEAD, PUT, DELETE, POST, PATCH";
@@ -274,18 +229,14 @@ export interface Found {
 
 /** `path` is what stands before the `?`. Undefined where there is nothing. */
 export function findRoute(path: string): Found | undefined {
-  const route = path.startsWith("/key/") ? keyRoute : (byPath.get(path) ?? cachedRouteOf(path));
+  for (const { prefix, found } of subtrees) if (path.startsWith(prefix)) return found;
+  const route = byPath.get(path);
   if (route !== undefined) return { route, id: "" };
   for (const { form, route: named } of patterns) {
     const id = form.exec(path)?.[1];
     if (id !== undefined) return { route: named, id };
   }
   return undefined;
-}
-
-/** A group alone is a path without a key, which is answered there. */
-function cachedRouteOf(path: string): Route | undefined {
-  return path.startsWith("/_geecache/") || path === "/_geecache" ? cachedRoute : undefined;
 }
 
 export function isObservation({ method = "", url = "" }: Pick<IncomingMessage, "method" | "url">): boolean {
