@@ -6,6 +6,7 @@
  * A packed run is a CBOR array of `[term, time, type, payload]`; indices are implied by the first.
  */
 
+import { unreachable } from "../errors/assert.ts";
 import type { ConfigurationChange, Entry, LogIndex } from "../raft/types.ts";
 import { CborReader } from "./cbor-reader.ts";
 import { CborWriter, headBytes, wholeBytes } from "./cbor-writer.ts";
@@ -16,6 +17,8 @@ import { defaultCodecLimits } from "./well-formed.ts";
 
 /** Entry types as they stand on disk and wire. */
 export const entryTypes = { command: 0, noop: 1, configuration: 2 } as const;
+
+export type EntryType = (typeof entryTypes)[Entry["kind"]];
 
 /** An entry to those who do not interpret it: `payload` is the command, or a change in CBOR. */
 export type PackedEntry = readonly [term: number, time: number, type: number, payload: Uint8Array];
@@ -35,14 +38,17 @@ export function packEntry(entry: Entry): PackedEntry {
 
 /** The inverse of `packEntry`, for entries that this node or a parser at the border has already checked. */
 export function unpackEntry(packed: PackedEntry, index: LogIndex): Entry {
-  const [term, time, type, payload] = packed;
+  const [term, time, code, payload] = packed;
+  const type = code as EntryType;
   switch (type) {
     case entryTypes.command:
       return { kind: "command", term, index, time, command: payload };
     case entryTypes.noop:
       return { kind: "noop", term, index, time };
-    default:
+    case entryTypes.configuration:
       return { kind: "configuration", term, index, time, change: decode(payload) as ConfigurationChange };
+    default:
+      return unreachable(type);
   }
 }
 
@@ -130,7 +136,7 @@ function entryFromPeer(reader: CborReader, index: LogIndex): Entry {
   if (reader.readArrayLength() !== 4) throw new CodecError("an entry is four fields", start);
   const term = reader.readWhole();
   const time = reader.readWhole();
-  const type = reader.readWhole();
+  const type = reader.readWhole() as EntryType;
   const payload = reader.readBytes();
   switch (type) {
     case entryTypes.command:
@@ -143,6 +149,6 @@ function entryFromPeer(reader: CborReader, index: LogIndex): Entry {
       return { kind: "configuration", term, index, time, change };
     }
     default:
-      throw new CodecError("an unknown type of entry", start);
+      throw new CodecError(`an unknown type of entry: ${String(type satisfies never)}`, start);
   }
 }

@@ -107,8 +107,8 @@ function writeOperation(writer: CborWriter, operation: TransactionOperation): vo
 
 function readOperation(items: CommandReader, depth: number): TransactionOperation {
   const length = items.list("an operation is not an array");
-  const opcode = items.whole();
-  const expected = lengths[opcode];
+  const opcode = items.whole() as (typeof opcodes)[TransactionOperation["kind"]];
+  const expected: number | undefined = lengths[opcode];
   if (expected !== undefined) expectLength(length, expected);
   switch (opcode) {
     case opcodes.put:
@@ -135,7 +135,7 @@ function readOperation(items: CommandReader, depth: number): TransactionOperatio
     case opcodes.txn:
       return { kind: "txn", transaction: readNested(items, depth + 1) };
     default:
-      throw new CommandFormatError(`an operation ${opcode} in its transaction`);
+      throw new CommandFormatError(`an operation ${String(opcode satisfies never)} in its transaction`);
   }
 }
 

@@ -71,141 +71,131 @@ export type SettingRefusal = "present" | "absent" | "full";
 
 const settingRefusals: readonly SettingRefusal[] = ["present", "absent", "full"];
 
-const codes = {
-  put: 1,
-  deleted: 2,
-  putAll: 3,
-  conditionFailed: 4,
-  txn: 5,
-  leaseGranted: 6,
-  leasesKept: 7,
-  leaseEnded: 8,
-  compacted: 9,
-  leaseNotFound: 10,
-  leaseFull: 11,
-  alreadyCompacted: 12,
-  wrongRevision: 13,
-  keyChangedTwice: 14,
-  tooLarge: 15,
-  idempotencyMismatch: 16,
-  sessionsFull: 17,
-  sessionOpened: 18,
-  sessionForgotten: 19,
-  settingChanged: 20,
-  settingRefused: 21,
-  tokenRevoked: 22,
-  forbidden: 23,
-} as const;
-
-/** Positional, for the edge between store and ingress, where it is part of a `WireResult`. */
-export function resultToWire(result: Result): unknown[] {
-  const code = codes[result.kind];
-  switch (result.kind) {
-    case "put":
-      return result.leaseId === undefined ? [code, result.modRevision] : [code, result.modRevision, result.leaseId];
-    case "deleted":
-    case "leaseEnded":
-      return [code, result.deleted];
-    case "putAll":
-    case "keyChangedTwice":
-    case "idempotencyMismatch":
-    case "sessionsFull":
-    case "sessionForgotten":
-    case "tokenRevoked":
-    case "forbidden":
-      return [code];
-    case "settingChanged":
-      return [code, result.existed];
-    case "settingRefused":
-      return [code, settingRefusals.indexOf(result.reason)];
-    case "sessionOpened":
-      return [code, result.sessionId];
-    case "conditionFailed":
-      return [code, result.modRevision];
-    case "txn":
-      return [code, result.succeeded, result.results?.map(transactionResultToWire) ?? null];
-    case "leaseGranted":
-      return [code, result.leaseId, result.ttlMs];
-    case "leasesKept":
-      return [code, result.leases.flatMap(({ leaseId, ttlMs }) => [leaseId, ttlMs])];
-    case "compacted":
-    case "alreadyCompacted":
-      return [code, result.compactedRevision];
-    case "leaseNotFound":
-    case "leaseFull":
-      return [code, result.leaseId];
-    case "wrongRevision":
-      return [code, result.revision];
-    case "tooLarge":
-      return [code, result.what];
-  }
+interface ResultForm<Of = Result> {
+  /** Results that are remembered are stored with it: it is never given a second meaning. */
+  readonly code: number;
+  toWire(code: number, result: Of): unknown[];
+  fromWire(wire: readonly unknown[]): Of;
 }
 
-/** The inverse of `resultToWire`. Throws a RangeError for anything else. */
-export function resultFromWire(wire: readonly unknown[]): Result {
-  switch (wire[0]) {
-    case codes.put: {
+/** Of a result that says nothing but its kind. */
+function bare<Kind extends Result["kind"]>(kind: Kind, code: number): ResultForm<{ readonly kind: Kind }> {
+  return { code, toWire: () => [code], fromWire: () => ({ kind }) };
+}
+
+const forms: { readonly [Kind in Result["kind"]]: ResultForm<Extract<Result, { readonly kind: Kind }>> } = {
+  put: {
+    code: 1,
+    toWire: (code, { modRevision, leaseId }) =>
+      leaseId === undefined ? [code, modRevision] : [code, modRevision, leaseId],
+    fromWire(wire) {
       const modRevision = numberAt(wire, 1);
       return wire.length === 2
         ? { kind: "put", modRevision }
         : { kind: "put", modRevision, leaseId: numberAt(wire, 2) };
-    }
-    case codes.deleted:
-      return { kind: "deleted", deleted: numberAt(wire, 1) };
-    case codes.putAll:
-      return { kind: "putAll" };
-    case codes.txn: {
-      const results = wire[2] === null ? null : listAt(wire, 2).map(transactionResultFromWire);
-      return { kind: "txn", succeeded: wire[1] === true, results };
-    }
-    case codes.leaseGranted:
-      return { kind: "leaseGranted", leaseId: numberAt(wire, 1), ttlMs: numberAt(wire, 2) };
-    case codes.leasesKept:
-      return { kind: "leasesKept", leases: keptLeasesFromWire(listAt(wire, 1)) };
-    case codes.leaseEnded:
-      return { kind: "leaseEnded", deleted: numberAt(wire, 1) };
-    case codes.compacted:
-      return { kind: "compacted", compactedRevision: numberAt(wire, 1) };
-    case codes.sessionOpened:
-      return { kind: "sessionOpened", sessionId: bytesAt(wire, 1) };
-    case codes.settingChanged:
-      return { kind: "settingChanged", existed: wire[1] === true };
-    default:
-      return refusalFromWire(wire);
-  }
+    },
+  },
+  deleted: {
+    code: 2,
+    toWire: (code, { deleted }) => [code, deleted],
+    fromWire: (wire) => ({ kind: "deleted", deleted: numberAt(wire, 1) }),
+  },
+  putAll: bare("putAll", 3),
+  conditionFailed: {
+    code: 4,
+    toWire: (code, { modRevision }) => [code, modRevision],
+    fromWire: (wire) => ({ kind: "conditionFailed", modRevision: numberAt(wire, 1) }),
+  },
+  txn: {
+    code: 5,
+    toWire: (code, { succeeded, results }) => [code, succeeded, results?.map(transactionResultToWire) ?? null],
+    fromWire: (wire) => ({
+      kind: "txn",
+      succeeded: wire[1] === true,
+      results: wire[2] === null ? null : listAt(wire, 2).map(transactionResultFromWire),
+    }),
+  },
+  leaseGranted: {
+    code: 6,
+    toWire: (code, { leaseId, ttlMs }) => [code, leaseId, ttlMs],
+    fromWire: (wire) => ({ kind: "leaseGranted", leaseId: numberAt(wire, 1), ttlMs: numberAt(wire, 2) }),
+  },
+  leasesKept: {
+    code: 7,
+    toWire: (code, { leases }) => [code, leases.flatMap(({ leaseId, ttlMs }) => [leaseId, ttlMs])],
+    fromWire: (wire) => ({ kind: "leasesKept", leases: keptLeasesFromWire(listAt(wire, 1)) }),
+  },
+  leaseEnded: {
+    code: 8,
+    toWire: (code, { deleted }) => [code, deleted],
+    fromWire: (wire) => ({ kind: "leaseEnded", deleted: numberAt(wire, 1) }),
+  },
+  compacted: {
+    code: 9,
+    toWire: (code, { compactedRevision }) => [code, compactedRevision],
+    fromWire: (wire) => ({ kind: "compacted", compactedRevision: numberAt(wire, 1) }),
+  },
+  leaseNotFound: {
+    code: 10,
+    toWire: (code, { leaseId }) => [code, leaseId],
+    fromWire: (wire) => ({ kind: "leaseNotFound", leaseId: numberAt(wire, 1) }),
+  },
+  leaseFull: {
+    code: 11,
+    toWire: (code, { leaseId }) => [code, leaseId],
+    fromWire: (wire) => ({ kind: "leaseFull", leaseId: numberAt(wire, 1) }),
+  },
+  alreadyCompacted: {
+    code: 12,
+    toWire: (code, { compactedRevision }) => [code, compactedRevision],
+    fromWire: (wire) => ({ kind: "alreadyCompacted", compactedRevision: numberAt(wire, 1) }),
+  },
+  wrongRevision: {
+    code: 13,
+    toWire: (code, { revision }) => [code, revision],
+    fromWire: (wire) => ({ kind: "wrongRevision", revision: numberAt(wire, 1) }),
+  },
+  keyChangedTwice: bare("keyChangedTwice", 14),
+  tooLarge: {
+    code: 15,
+    toWire: (code, { what }) => [code, what],
+    fromWire: (wire) => ({ kind: "tooLarge", what: wire[1] === "deletion" ? "deletion" : "answer" }),
+  },
+  idempotencyMismatch: bare("idempotencyMismatch", 16),
+  sessionsFull: bare("sessionsFull", 17),
+  sessionOpened: {
+    code: 18,
+    toWire: (code, { sessionId }) => [code, sessionId],
+    fromWire: (wire) => ({ kind: "sessionOpened", sessionId: bytesAt(wire, 1) }),
+  },
+  sessionForgotten: bare("sessionForgotten", 19),
+  settingChanged: {
+    code: 20,
+    toWire: (code, { existed }) => [code, existed],
+    fromWire: (wire) => ({ kind: "settingChanged", existed: wire[1] === true }),
+  },
+  settingRefused: {
+    code: 21,
+    toWire: (code, { reason }) => [code, settingRefusals.indexOf(reason)],
+    fromWire: (wire) => ({ kind: "settingRefused", reason: settingRefusals[numberAt(wire, 1)] ?? "full" }),
+  },
+  tokenRevoked: bare("tokenRevoked", 22),
+  forbidden: bare("forbidden", 23),
+};
+
+const byCode = new Map<unknown, ResultForm>(Object.values(forms).map((form) => [form.code, form]));
+
+/** Positional, for the edge between store and ingress, where it is part of a `WireResult`. */
+export function resultToWire(result: Result): unknown[] {
+  const form: ResultForm = forms[result.kind];
+  return form.toWire(form.code, result);
 }
 
-function refusalFromWire(wire: readonly unknown[]): Refusal {
-  switch (wire[0]) {
-    case codes.conditionFailed:
-      return { kind: "conditionFailed", modRevision: numberAt(wire, 1) };
-    case codes.leaseNotFound:
-      return { kind: "leaseNotFound", leaseId: numberAt(wire, 1) };
-    case codes.leaseFull:
-      return { kind: "leaseFull", leaseId: numberAt(wire, 1) };
-    case codes.alreadyCompacted:
-      return { kind: "alreadyCompacted", compactedRevision: numberAt(wire, 1) };
-    case codes.wrongRevision:
-      return { kind: "wrongRevision", revision: numberAt(wire, 1) };
-    case codes.keyChangedTwice:
-      return { kind: "keyChangedTwice" };
-    case codes.tooLarge:
-      return { kind: "tooLarge", what: wire[1] === "deletion" ? "deletion" : "answer" };
-    case codes.idempotencyMismatch:
-      return { kind: "idempotencyMismatch" };
-    case codes.sessionsFull:
-      return { kind: "sessionsFull" };
-    case codes.sessionForgotten:
-      return { kind: "sessionForgotten" };
-    case codes.settingRefused:
-      return { kind: "settingRefused", reason: settingRefusals[numberAt(wire, 1)] ?? "full" };
-    case codes.tokenRevoked:
-      return { kind: "tokenRevoked" };
-    case codes.forbidden:
-      return { kind: "forbidden" };
-    default:
-      throw new RangeError(`unknown result ${String(wire[0])}`);
-  }
+/** The inverse of `resultToWire`. Throws a RangeError for anything else. */
+export function resultFromWire(wire: readonly unknown[]): Result {
+  const form = byCode.get(wire[0]);
+  if (form === undefined) throw new RangeError(`unknown result ${String(wire[0])}`);
+  return form.fromWire(wire);
 }
 
 const transactionCodes = { put: 1, get: 2, range: 3, delete: 4, txn: 5 } as const;
@@ -228,7 +218,8 @@ function transactionResultToWire(result: TransactionResult): unknown[] {
 
 function transactionResultFromWire(wire: unknown): TransactionResult {
   const items = listOf(wire);
-  switch (items[0]) {
+  const code = items[0] as (typeof transactionCodes)[TransactionResult["kind"]];
+  switch (code) {
     case transactionCodes.put:
       return { kind: "put", modRevision: numberAt(items, 1), leaseId: numberAt(items, 2) };
     case transactionCodes.get:
@@ -240,7 +231,7 @@ function transactionResultFromWire(wire: unknown): TransactionResult {
     case transactionCodes.txn:
       return { kind: "txn", succeeded: items[1] === true, results: listAt(items, 2).map(transactionResultFromWire) };
     default:
-      throw new RangeError(`unknown result ${String(items[0])} of an operation`);
+      throw new RangeError(`unknown result ${String(code satisfies never)} of an operation`);
   }
 }
 

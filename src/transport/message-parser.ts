@@ -72,128 +72,126 @@ function checkDirection(message: Envelope, link: { readonly from: NodeId; readon
 /** Parses a core message of whomever to whomever. Commands are views of what was decoded. Throws `CodecError`. */
 export function messageFromWire(value: unknown, limits: Pick<LinkLimits, "entries">): Message {
   const wire = listOf(value, "message");
-  switch (wire[0]) {
-    case messageKinds.appendEntriesRequest:
-      return appendEntriesFrom(wire, limits);
-    case messageKinds.appendEntriesMatched: {
-      const matchIndex = wholeOf(tupleOf(wire, 5, "appendEntriesMatched")[4], "matchIndex");
-      const { from, to, term } = envelopeOf(wire);
-      return { kind: "appendEntriesMatched", from, to, term, matchIndex };
-    }
-    case messageKinds.appendEntriesRejected: {
-      const [, , , , prevLogIndex, term, index] = tupleOf(wire, 7, "appendEntriesRejected");
-      const hint = { term: wholeOf(term, "hint.term"), index: wholeOf(index, "hint.index") };
-      return {
-        kind: "appendEntriesRejected",
-        ...envelopeOf(wire),
-        prevLogIndex: wholeOf(prevLogIndex, "prevLogIndex"),
-        hint,
-      };
-    }
-    case messageKinds.heartbeatRequest: {
-      tupleOf(wire, 6, "heartbeatRequest");
-      const { from, to, term } = envelopeOf(wire);
-      const leaderCommit = wholeOf(wire[4], "leaderCommit");
-      return { kind: "heartbeatRequest", from, to, term, leaderCommit, readRound: wholeOf(wire[5], "readRound") };
-    }
-    case messageKinds.heartbeatResponse: {
-      const readRound = wholeOf(tupleOf(wire, 5, "heartbeatResponse")[4], "readRound");
-      const { from, to, term } = envelopeOf(wire);
-      return { kind: "heartbeatResponse", from, to, term, readRound };
-    }
-    case messageKinds.installSnapshotRequest: {
-      const [, , , , snapshot] = tupleOf(wire, 5, "installSnapshotRequest");
-      return { kind: "installSnapshotRequest", ...envelopeOf(wire), snapshot: snapshotFromWire(snapshot) };
-    }
-    default:
-      return electionFromWire(wire);
-  }
+  const parse = parsersByCode.get(wire[0]);
+  if (parse === undefined) throw new CodecError("an unknown kind of message", 0);
+  return parse(wire, limits);
 }
 
-function electionFromWire(wire: readonly unknown[]): Message {
-  switch (wire[0]) {
-    case messageKinds.preVoteRequest:
-      tupleOf(wire, 8, "preVoteRequest");
-      return { kind: "preVoteRequest", ...envelopeOf(wire), ...committedOf(wire), ...lastLogOf(wire) };
-    case messageKinds.requestVoteRequest: {
-      const [, , , , , , , , leadershipTransfer] = tupleOf(wire, 9, "requestVoteRequest");
-      return {
-        kind: "requestVoteRequest",
-        ...envelopeOf(wire),
-        ...committedOf(wire),
-        ...lastLogOf(wire),
-        leadershipTransfer: booleanOf(leadershipTransfer, "leadershipTransfer"),
-      };
-    }
-    case messageKinds.preVoteResponse: {
-      const voteGranted = booleanOf(tupleOf(wire, 7, "preVoteResponse")[6], "voteGranted");
-      return { kind: "preVoteResponse", ...envelopeOf(wire), ...committedOf(wire), voteGranted };
-    }
-    case messageKinds.requestVoteResponse: {
-      const voteGranted = booleanOf(tupleOf(wire, 7, "requestVoteResponse")[6], "voteGranted");
-      return { kind: "requestVoteResponse", ...envelopeOf(wire), ...committedOf(wire), voteGranted };
-    }
-    case messageKinds.timeoutNowRequest:
-      tupleOf(wire, 4, "timeoutNowRequest");
-      return { kind: "timeoutNowRequest", ...envelopeOf(wire) };
-    case messageKinds.transferRequest: {
-      const [, , , , transferee] = tupleOf(wire, 5, "transferRequest");
-      return { kind: "transferRequest", ...envelopeOf(wire), transferee: nodeIdOf(transferee, "transferee") };
-    }
-    default:
-      return clientRequestFromWire(wire);
-  }
-}
+type Parser<Parsed = Message> = (wire: readonly unknown[], limits: Pick<LinkLimits, "entries">) => Parsed;
 
-function clientRequestFromWire(wire: readonly unknown[]): Message {
-  switch (wire[0]) {
-    case messageKinds.forwardedProposal: {
-      const proposal = proposalFrom(wire);
-      return {
-        kind: "forwardedProposal",
-        ...envelopeOf(wire),
-        proposalId: integerOf(wire[4], "proposalId"),
-        proposal,
-      };
-    }
-    case messageKinds.forwardedProposalRefused: {
-      const [, , , , proposalId, reason] = tupleOf(wire, 6, "forwardedProposalRefused");
-      return {
-        kind: "forwardedProposalRefused",
-        ...envelopeOf(wire),
-        proposalId: integerOf(proposalId, "proposalId"),
-        reason: wordOf(reason, proposalRefusals, "reason"),
-      };
-    }
-    case messageKinds.readIndexRequest: {
-      const readId = integerOf(tupleOf(wire, 5, "readIndexRequest")[4], "readId");
-      const { from, to, term } = envelopeOf(wire);
-      return { kind: "readIndexRequest", from, to, term, readId };
-    }
-    case messageKinds.leaseReadRequest: {
-      const [, , , , readId] = tupleOf(wire, 5, "leaseReadRequest");
-      return { kind: "leaseReadRequest", ...envelopeOf(wire), readId: integerOf(readId, "readId") };
-    }
-    case messageKinds.readIndexResponse: {
-      tupleOf(wire, 6, "readIndexResponse");
-      const { from, to, term } = envelopeOf(wire);
-      const readId = integerOf(wire[4], "readId");
-      return { kind: "readIndexResponse", from, to, term, readId, readIndex: wholeOf(wire[5], "readIndex") };
-    }
-    case messageKinds.removalNotice: {
-      const [, , , , appliedIndex] = tupleOf(wire, 5, "removalNotice");
-      return { kind: "removalNotice", ...envelopeOf(wire), appliedIndex: wholeOf(appliedIndex, "appliedIndex") };
-    }
-    case messageKinds.witnessRequest:
-      return { ...envelopeOf(wire), ...witnessRequestFrom(wire) };
-    case messageKinds.witnessResponse:
-      return { ...envelopeOf(wire), ...witnessResponseFrom(wire) };
-    case messageKinds.witnessNotice:
-      return { ...envelopeOf(wire), ...witnessNoticeFrom(wire) };
-    default:
-      throw new CodecError("an unknown kind of message", 0);
-  }
-}
+const parsers: { readonly [Kind in Message["kind"]]: Parser<Extract<Message, { readonly kind: Kind }>> } = {
+  appendEntriesRequest: appendEntriesFrom,
+  appendEntriesMatched(wire) {
+    const matchIndex = wholeOf(tupleOf(wire, 5, "appendEntriesMatched")[4], "matchIndex");
+    const { from, to, term } = envelopeOf(wire);
+    return { kind: "appendEntriesMatched", from, to, term, matchIndex };
+  },
+  appendEntriesRejected(wire) {
+    const [, , , , prevLogIndex, term, index] = tupleOf(wire, 7, "appendEntriesRejected");
+    const hint = { term: wholeOf(term, "hint.term"), index: wholeOf(index, "hint.index") };
+    return {
+      kind: "appendEntriesRejected",
+      ...envelopeOf(wire),
+      prevLogIndex: wholeOf(prevLogIndex, "prevLogIndex"),
+      hint,
+    };
+  },
+  heartbeatRequest(wire) {
+    tupleOf(wire, 6, "heartbeatRequest");
+    const { from, to, term } = envelopeOf(wire);
+    const leaderCommit = wholeOf(wire[4], "leaderCommit");
+    return { kind: "heartbeatRequest", from, to, term, leaderCommit, readRound: wholeOf(wire[5], "readRound") };
+  },
+  heartbeatResponse(wire) {
+    const readRound = wholeOf(tupleOf(wire, 5, "heartbeatResponse")[4], "readRound");
+    const { from, to, term } = envelopeOf(wire);
+    return { kind: "heartbeatResponse", from, to, term, readRound };
+  },
+  installSnapshotRequest(wire) {
+    const [, , , , snapshot] = tupleOf(wire, 5, "installSnapshotRequest");
+    return { kind: "installSnapshotRequest", ...envelopeOf(wire), snapshot: snapshotFromWire(snapshot) };
+  },
+  preVoteRequest(wire) {
+    tupleOf(wire, 8, "preVoteRequest");
+    return { kind: "preVoteRequest", ...envelopeOf(wire), ...committedOf(wire), ...lastLogOf(wire) };
+  },
+  requestVoteRequest(wire) {
+    const [, , , , , , , , leadershipTransfer] = tupleOf(wire, 9, "requestVoteRequest");
+    return {
+      kind: "requestVoteRequest",
+      ...envelopeOf(wire),
+      ...committedOf(wire),
+      ...lastLogOf(wire),
+      leadershipTransfer: booleanOf(leadershipTransfer, "leadershipTransfer"),
+    };
+  },
+  preVoteResponse(wire) {
+    const voteGranted = booleanOf(tupleOf(wire, 7, "preVoteResponse")[6], "voteGranted");
+    return { kind: "preVoteResponse", ...envelopeOf(wire), ...committedOf(wire), voteGranted };
+  },
+  requestVoteResponse(wire) {
+    const voteGranted = booleanOf(tupleOf(wire, 7, "requestVoteResponse")[6], "voteGranted");
+    return { kind: "requestVoteResponse", ...envelopeOf(wire), ...committedOf(wire), voteGranted };
+  },
+  timeoutNowRequest(wire) {
+    tupleOf(wire, 4, "timeoutNowRequest");
+    return { kind: "timeoutNowRequest", ...envelopeOf(wire) };
+  },
+  transferRequest(wire) {
+    const [, , , , transferee] = tupleOf(wire, 5, "transferRequest");
+    return { kind: "transferRequest", ...envelopeOf(wire), transferee: nodeIdOf(transferee, "transferee") };
+  },
+  forwardedProposal(wire) {
+    const proposal = proposalFrom(wire);
+    return {
+      kind: "forwardedProposal",
+      ...envelopeOf(wire),
+      proposalId: integerOf(wire[4], "proposalId"),
+      proposal,
+    };
+  },
+  forwardedProposalRefused(wire) {
+    const [, , , , proposalId, reason] = tupleOf(wire, 6, "forwardedProposalRefused");
+    return {
+      kind: "forwardedProposalRefused",
+      ...envelopeOf(wire),
+      proposalId: integerOf(proposalId, "proposalId"),
+      reason: wordOf(reason, proposalRefusals, "reason"),
+    };
+  },
+  readIndexRequest(wire) {
+    const readId = integerOf(tupleOf(wire, 5, "readIndexRequest")[4], "readId");
+    const { from, to, term } = envelopeOf(wire);
+    return { kind: "readIndexRequest", from, to, term, readId };
+  },
+  leaseReadRequest(wire) {
+    const [, , , , readId] = tupleOf(wire, 5, "leaseReadRequest");
+    return { kind: "leaseReadRequest", ...envelopeOf(wire), readId: integerOf(readId, "readId") };
+  },
+  readIndexResponse(wire) {
+    tupleOf(wire, 6, "readIndexResponse");
+    const { from, to, term } = envelopeOf(wire);
+    const readId = integerOf(wire[4], "readId");
+    return { kind: "readIndexResponse", from, to, term, readId, readIndex: wholeOf(wire[5], "readIndex") };
+  },
+  removalNotice(wire) {
+    const [, , , , appliedIndex] = tupleOf(wire, 5, "removalNotice");
+    return { kind: "removalNotice", ...envelopeOf(wire), appliedIndex: wholeOf(appliedIndex, "appliedIndex") };
+  },
+  witnessRequest(wire) {
+    return { ...envelopeOf(wire), ...witnessRequestFrom(wire) };
+  },
+  witnessResponse(wire) {
+    return { ...envelopeOf(wire), ...witnessResponseFrom(wire) };
+  },
+  witnessNotice(wire) {
+    return { ...envelopeOf(wire), ...witnessNoticeFrom(wire) };
+  },
+};
+
+const parsersByCode = new Map<unknown, Parser>(
+  Object.entries(parsers).map(([kind, parse]) => [messageKinds[kind as Message["kind"]], parse]),
+);
 
 function appendEntriesFrom(value: readonly unknown[], limits: Pick<LinkLimits, "entries">): AppendEntriesRequest {
   const wire = tupleOf(value, 8, "appendEntriesRequest");

@@ -62,7 +62,8 @@ function inspectResponseToWire(inspectId: number, progress: readonly PeerProgres
 
 /** Gives `undefined` for a first item that names no service message; throws `CodecError` for a malformed one. */
 export function serviceFromWire(wire: readonly unknown[]): ServiceMessage | undefined {
-  switch (wire[0]) {
+  const code = wire[0] as (typeof serviceKinds)[keyof typeof serviceKinds];
+  switch (code) {
     case serviceKinds.inspectRequest: {
       const [, inspectId] = tupleOf(wire, 2, "inspectRequest");
       return { kind: "inspectRequest", inspectId: integerOf(inspectId, "inspectId") };
@@ -82,6 +83,7 @@ export function serviceFromWire(wire: readonly unknown[]): ServiceMessage | unde
       };
     }
     default:
+      code satisfies never;
       return undefined;
   }
 }

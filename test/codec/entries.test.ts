@@ -94,7 +94,7 @@ describe("entriesFromPeer", () => {
     ["a term above 2^53", [[2 ** 54, 0, 1, nothing]], "not a whole number from 0 to 2^53 - 1"],
     ["NaN for a time", [[1, Number.NaN, 1, nothing]], "not a whole number from 0 to 2^53 - 1"],
     ["a term that is text", [["1", 0, 1, nothing]], "not a whole number from 0 to 2^53 - 1"],
-    ["an unknown type", [[1, 0, 3, nothing]], "an unknown type of entry"],
+    ["an unknown type", [[1, 0, 3, nothing]], "an unknown type of entry: 3"],
     ["a payload that is text", [[1, 0, 0, "a"]], "not a byte string"],
     ["a noop with a payload", [[1, 0, 1, new Uint8Array(1)]], "a noop with a payload"],
     // biome-ignore format: a row a case
