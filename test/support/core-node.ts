@@ -4,6 +4,7 @@
  * execution is a call, so that a test decides their order.
  */
 
+import { defaults as nodeDefaults, raftOptions } from "../../src/cluster/defaults.ts";
 import { collect } from "../../src/raft/collect.ts";
 import type { Append, Effects, ReadEntries, ReadGrant, Remember } from "../../src/raft/effect.ts";
 import type { Input } from "../../src/raft/input.ts";
@@ -46,18 +47,12 @@ export function configurationOf(voters: readonly NodeId[], learners: readonly No
   return { ...emptyConfiguration, voters: [...voters].sort(), learners: [...learners].sort(), members };
 }
 
+/** The options that ship, with bounds that a test reaches. */
 export function optionsOf(id: NodeId, changes: Partial<RaftOptions> = {}): RaftOptions {
+  // Nodes that draw the same timeouts would split every vote.
+  const seed = Array.from(id).reduce((sum, letter) => sum * 31 + letter.charCodeAt(0), 7 + 7919 * (changes.seed ?? 0));
   const defaults: RaftOptions = {
-    id,
-    // Nodes that draw the same timeouts would split every vote.
-    seed: Array.from(id).reduce((sum, letter) => sum * 31 + letter.charCodeAt(0), 7 + 7919 * (changes.seed ?? 0)),
-    tickMs: 100,
-    electionTimeoutTicks: 10,
-    heartbeatTicks: 1,
-    idleHeartbeatTicks: 2,
-    preVote: true,
-    checkQuorum: "eachTick",
-    voteHoldMs: 0,
+    ...raftOptions(id, seed, { ...nodeDefaults, leaseReads: false }),
     inflightMessagesMax: 64,
     inflightBytesMax: 1 << 20,
     appendBytesMax: 1 << 16,
@@ -69,13 +64,11 @@ export function optionsOf(id: NodeId, changes: Partial<RaftOptions> = {}): RaftO
     trailingEntries: 0,
     trailingBytesMax: Number.POSITIVE_INFINITY,
     laggardBytesMax: 0,
-    commitNotice: "withEntries",
-    readConfirmation: "asker",
     // Rising to the newest level takes an entry: tests of levels ask for it.
     levelMax: 1,
   };
   const idleHeartbeatTicks = changes.heartbeatTicks ?? defaults.idleHeartbeatTicks;
-  return { ...defaults, idleHeartbeatTicks, ...changes, seed: defaults.seed };
+  return { ...defaults, idleHeartbeatTicks, ...changes, seed };
 }
 
 /** What survives the process of a node. */

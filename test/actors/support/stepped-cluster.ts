@@ -5,6 +5,7 @@
  */
 
 import type { RaftConfig } from "../../../src/actors/protocol/config.ts";
+import { defaults, raftOptions } from "../../../src/cluster/defaults.ts";
 import { decodeUntrusted, encode } from "../../../src/codec/codec.ts";
 import type { RaftOptions } from "../../../src/raft/options.ts";
 import { defaultLinkLimits } from "../../../src/transport/limits.ts";
@@ -145,15 +146,7 @@ export function configOf(id: string, bootstrap: boolean, leaseReads = false): Ra
 
 function optionsOf(id: string, seed: number, leaseReads: boolean): RaftOptions {
   return {
-    id,
-    seed,
-    tickMs,
-    electionTimeoutTicks: 10,
-    heartbeatTicks: 1,
-    idleHeartbeatTicks: 2,
-    preVote: true,
-    checkQuorum: "eachTick",
-    voteHoldMs: leaseReads ? 10 * tickMs : 0,
+    ...raftOptions(id, seed, { ...defaults, tickMs, leaseReads }),
     inflightMessagesMax: 16,
     inflightBytesMax: 1 << 20,
     appendBytesMax: 1 << 16,
@@ -165,8 +158,6 @@ function optionsOf(id: string, seed: number, leaseReads: boolean): RaftOptions {
     trailingEntries: 100,
     trailingBytesMax: 1 << 26,
     laggardBytesMax: 1 << 26,
-    commitNotice: "withEntries",
-    readConfirmation: "asker",
     levelMax: 1,
   };
 }
