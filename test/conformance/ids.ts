@@ -25,7 +25,7 @@ export function numbersOf(ids: readonly NodeId[]): string {
 export function stepsOf(tokens: readonly string[]): ConfigurationStep[] {
   return tokens.map((token) => {
     const nodeId = idOf(token.slice(1));
-    switch (token[0]) {
+    switch (token.charAt(0)) {
       case "v":
         return { kind: "addVoter", nodeId, member: memberOf(nodeId) };
       case "l":

@@ -22,13 +22,7 @@ function addition(nodeId: string): ConfigurationChange {
 
 /** Does the message tell that `index` is committed? */
 function tellsOfCommit(message: Message, index: number): boolean {
-  switch (message.kind) {
-    case "appendEntriesRequest":
-    case "heartbeatRequest":
-      return message.leaderCommit >= index;
-    default:
-      return false;
-  }
+  return "leaderCommit" in message && message.leaderCommit >= index;
 }
 
 /** Leader `a` of two has applied its own removal, and `b` has the entry but does not know that it is committed. */

@@ -191,7 +191,12 @@ export class Stepped {
         return this.readDue(task.from ?? undefined);
       case "reclaim":
         return this.effects;
-      default:
+      case "build":
+      case "keepSnapshot":
+      case "makeSnapshot":
+      case "readChunk":
+      case "retire":
+      case "storeChunk":
         throw new Error(`${task.kind} is not done here`);
     }
   }

@@ -92,15 +92,7 @@ export function describeMessage(message: Message): string {
 
 /** Does its sender have to have it on disk first, whatever it says: is it an answer to what was taken in? */
 export function isAnswerToWrite({ kind }: Message): boolean {
-  switch (kind) {
-    case "appendEntriesMatched":
-    case "appendEntriesRejected":
-    case "requestVoteResponse":
-    case "preVoteResponse":
-      return true;
-    default:
-      return false;
-  }
+  return ["appendEntriesMatched", "appendEntriesRejected", "requestVoteResponse", "preVoteResponse"].includes(kind);
 }
 
 export function describeEntries(entries: readonly Entry[]): string {
@@ -144,7 +136,14 @@ function shown(message: Message): Shown {
       return { name: "MsgProp", term: 0, rest: ` Entries:[${proposed(message.proposal)}]` };
     case "transferRequest":
       return { name: "MsgTransferLeader", term: 0 };
-    default:
+    case "forwardedProposalRefused":
+    case "leaseReadRequest":
+    case "readIndexRequest":
+    case "readIndexResponse":
+    case "removalNotice":
+    case "witnessNotice":
+    case "witnessRequest":
+    case "witnessResponse":
       return { name: message.kind, term };
   }
 }

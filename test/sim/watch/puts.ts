@@ -14,7 +14,16 @@ export function putsOf(operation: Operation): Uint8Array[] {
       return operation.pairs.map(({ value }) => value);
     case "txn":
       return putsIn([operation]);
-    default:
+    case "compact":
+    case "delete":
+    case "deleteRange":
+    case "leaseExpire":
+    case "leaseGrant":
+    case "leaseKeepAlive":
+    case "leaseRevoke":
+    case "leasesExpire":
+    case "sessionOpen":
+    case "setting":
       return [];
   }
 }
