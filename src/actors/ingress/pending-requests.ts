@@ -24,9 +24,9 @@ export interface Answerer {
 
 /** Leads an outcome back to the exchange that has asked. */
 export class ExchangeTicket extends Ticket {
-  /** Undefined once it waits no more: a write keeps its ticket for longer, but not the request's body. */
+  /** Both are undefined once it waits no more: a holder may keep the ticket for longer, but not the request's body. */
   exchange: Exchange | undefined;
-  readonly answerer: Answerer;
+  answerer: Answerer | undefined;
   readonly #requests: PendingRequests;
 
   constructor(requests: PendingRequests, exchange: Exchange, answerer: Answerer) {
@@ -126,13 +126,13 @@ export class PendingRequests {
 
   /** Hands a waiting request its answer; nothing when its client is gone. */
   answer(ticket: ExchangeTicket, outcome: Outcome, milestones: Milestones | null): void {
-    const { exchange } = ticket;
-    if (exchange === undefined) return;
+    const { exchange, answerer } = ticket;
+    if (exchange === undefined || answerer === undefined) return;
     this.#detach(ticket);
     exchange.milestones = milestones;
     exchange.closing ||= this.#stopping;
     try {
-      this.#render(exchange, ticket.answerer, outcome);
+      this.#render(exchange, answerer, outcome);
     } catch (error) {
       this.fail(exchange, error);
     }
@@ -150,6 +150,7 @@ export class PendingRequests {
 
   #detach(ticket: ExchangeTicket): void {
     ticket.exchange = undefined;
+    ticket.answerer = undefined;
     this.#waiting -= 1;
   }
 

@@ -240,6 +240,7 @@ export class ConfirmedReads implements Holder {
     for (const lane of [this.#linearizable, this.#byLease]) {
       lane.waiting = lane.waiting.filter((read) => !read.settled);
     }
+    this.#granted = this.#granted.filter(({ reads }) => reads.some((read) => !read.settled));
     this.#behind = this.#behind.filter((read) => !read.settled);
   }
 

@@ -274,6 +274,7 @@ describeEachWay("http: bytes on the wire", ({ tls }) => {
     connection.reset();
     await cancelled;
     expect(backend.cancelled).to.deep.equal([1]);
+    expect(backend.submitted[0]?.ticket).to.include({ exchange: undefined, answerer: undefined });
     backend.answer(1, { kind: "readable" });
     expect((await ask(port, "GET", "/livez")).status).to.equal(200);
   });
