@@ -3,9 +3,37 @@
  * Which levels of formats this build reads: entries, messages between nodes, and snapshots. docs/formats.md lists them.
  */
 
+import type { Command, Operation } from "../kv/command.ts";
+
 /**
  * The highest. Level 1 is what commit 2e3d62e reads; level 2 has what nodes remember of each other
  * (`src/raft/set-back/witness.ts`); level 3 has write sessions (`src/kv/write-session.ts`), and commands that end many leases;
  * level 4 has settings (`src/kv/setting.ts`), and commands that say which token they were sent with.
  */
 export const levelMax = 4;
+
+/** From which level on the log may hold an operation. A node that meets one that it does not know stops. */
+export const operationLevels: Readonly<Record<Operation["kind"], number>> = {
+  put: 1,
+  delete: 1,
+  putAll: 1,
+  deleteRange: 1,
+  txn: 1,
+  leaseGrant: 1,
+  leaseKeepAlive: 1,
+  leaseRevoke: 1,
+  leaseExpire: 1,
+  compact: 1,
+  sessionOpen: 3,
+  leasesExpire: 3,
+  setting: 4,
+};
+
+/** The same of a whole command. Numbers of writes came with sessions, and tokens with settings. */
+export function commandLevel({ operation, principal, idempotency }: Omit<Command, "origin" | "sequence">): number {
+  return Math.max(
+    operationLevels[operation.kind],
+    idempotency?.place === undefined ? 1 : operationLevels.sessionOpen,
+    principal === undefined ? 1 : operationLevels.setting,
+  );
+}

@@ -3,6 +3,7 @@
  * The operation of a command as bytes: its opcode, and its items. Each kind has one entry here, with both directions.
  */
 
+import { assert } from "../errors/assert.ts";
 import type { Condition, DueLease, KeyValue, Operation } from "../kv/command.ts";
 import { keyName } from "../kv/keys.ts";
 import { expiredLeasesMax, keepAliveLeasesMax, leaseTtlMsMax, leaseTtlMsMin, sessionIdBytes } from "../kv/limits.ts";
@@ -102,14 +103,12 @@ const forms: { readonly [Kind in Operation["kind"]]: OperationForm<OperationOf<K
     write: (writer, { revision }) => writer.writeWhole(revision),
     read: (items) => ({ kind: "compact", revision: items.whole() }),
   },
-  /** From level 3 on. */
   sessionOpen: {
     opcode: 12,
     length: 2,
     write: (writer, { sessionId }) => writer.writeBytes(sessionId),
     read: (items) => ({ kind: "sessionOpen", sessionId: readSessionId(items) }),
   },
-  /** From level 3 on. */
   leasesExpire: {
     opcode: 13,
     length: 2,
@@ -119,7 +118,6 @@ const forms: { readonly [Kind in Operation["kind"]]: OperationForm<OperationOf<K
     },
     read: (items) => ({ kind: "leasesExpire", leases: readDueLeases(items) }),
   },
-  /** From level 4 on. */
   setting: {
     opcode: 14,
     length: 5,
@@ -143,9 +141,11 @@ const putWithTtl: OperationForm<OperationOf<"put">> = {
   }),
 };
 
-const byOpcode = new Map<number, OperationForm>(
-  [...Object.values(forms), putWithTtl].map((form) => [form.opcode, form]),
-);
+const byOpcode = new Map<number, OperationForm>();
+for (const form of [...Object.values(forms), putWithTtl]) {
+  assert(form.opcode < 32 && !byOpcode.has(form.opcode), "an opcode has one meaning");
+  byOpcode.set(form.opcode, form);
+}
 
 export function formOf(operation: Operation): OperationForm {
   return operation.kind === "put" && operation.ttlMs !== undefined ? putWithTtl : forms[operation.kind];

@@ -42,7 +42,7 @@ export type SmallOperation = Extract<
   { kind: "put" | "delete" | "leaseGrant" | "leaseKeepAlive" | "sessionOpen" | "setting" | "compact" }
 >;
 
-const small: Readonly<Record<Operation["kind"], boolean>> = {
+const small: { readonly [Kind in Operation["kind"]]: Kind extends SmallOperation["kind"] ? true : false } = {
   put: true,
   putAll: false,
   delete: true,

@@ -184,6 +184,7 @@ const forms: { readonly [Kind in Result["kind"]]: ResultForm<Extract<Result, { r
 };
 
 const byCode = new Map<unknown, ResultForm>(Object.values(forms).map((form) => [form.code, form]));
+if (byCode.size !== Object.keys(forms).length) throw new RangeError("two kinds of results have one code");
 
 /** Positional, for the edge between store and ingress, where it is part of a `WireResult`. */
 export function resultToWire(result: Result): unknown[] {

@@ -84,10 +84,21 @@ export function leasesUsed(operation: Operation): readonly number[] {
 }
 
 function leasesIn({ success, failure }: Transaction): readonly number[] {
-  return [...success, ...failure].flatMap((operation) => {
-    if (operation.kind === "txn") return leasesIn(operation.transaction);
-    return operation.kind === "put" && operation.leaseId !== 0 ? [operation.leaseId] : [];
-  });
+  return [...success, ...failure].flatMap(leasesOfPart);
+}
+
+function leasesOfPart(operation: TransactionOperation): readonly number[] {
+  switch (operation.kind) {
+    case "put":
+      return operation.leaseId === 0 ? [] : [operation.leaseId];
+    case "txn":
+      return leasesIn(operation.transaction);
+    case "get":
+    case "range":
+    case "delete":
+    case "deleteRange":
+      return [];
+  }
 }
 
 function mayOperate(operation: Operation, rights: Rights): boolean {

@@ -5,7 +5,7 @@
  * They are current for every entry whose result is known here. Whoever was told that one is made finds it at that node.
  */
 
-import type { Setting, SettingSpace } from "../../kv/setting.ts";
+import { type Setting, type SettingSpace, settingSpaces } from "../../kv/setting.ts";
 import type { SettingsChanged } from "../protocol/store-ingress.ts";
 
 /** What the rooms see of them. */
@@ -41,7 +41,7 @@ export class Settings implements SettingsView {
   }
 
   take({ whole, settings, appliedIndex }: SettingsChanged): void {
-    const changed = new Set<SettingSpace>(whole ? ["tokens", "caches"] : []);
+    const changed = new Set<SettingSpace>(whole ? settingSpaces : []);
     if (whole) for (const space of changed) this.#spaces[space].clear();
     for (const [space, name, value, index] of settings) {
       const text = settingText(name);

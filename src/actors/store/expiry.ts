@@ -8,6 +8,7 @@
  */
 
 import { crc32 } from "node:zlib";
+import { operationLevels } from "../../codec/level.ts";
 import type { DueLease, Operation } from "../../kv/command.ts";
 import { dueOfKey, numberOfKey } from "../../kv/keys.ts";
 import { decodeLease, dueTimeOf, type LeaseRecord } from "../../kv/lease.ts";
@@ -21,8 +22,6 @@ import { isInstalling, type StoreState } from "./state.ts";
 
 /** So many proposals may wait to be applied: the next one is made while the store works on the one before. */
 const proposalsMax = 2;
-/** From this level on, one command ends many leases. */
-const leasesExpireLevel = 3;
 /** A proposal that came to nothing is made again so much later. */
 const retryMs = 1000;
 
@@ -139,7 +138,7 @@ class Ending {
 
   /** In what all members can read. */
   operations(level: number): readonly Operation[] {
-    if (level >= leasesExpireLevel) return [{ kind: "leasesExpire", leases: this.leases }];
+    if (level >= operationLevels.leasesExpire) return [{ kind: "leasesExpire", leases: this.leases }];
     return this.leases.map((due) => ({ kind: "leaseExpire", ...due }));
   }
 }

@@ -5,7 +5,7 @@
  */
 
 import { errorKinds } from "../../../errors/codes.ts";
-import type { Result } from "../../../kv/result.ts";
+import type { Result, Refusal as ResultRefusal } from "../../../kv/result.ts";
 import type { NodeView } from "../parts.ts";
 import { type Refusal, refusal, shuttingDown } from "../refusal.ts";
 import type { Outcome } from "../request.ts";
@@ -22,18 +22,26 @@ const late = refusal("TIMEOUT", "the write was proposed, and its time ran out be
 const leaderless = refusal("NO_LEADER", "no leader took the write in time");
 const behindOthers = refusal("OVERLOADED", "the write waited behind others until its time ran out");
 
-/** These results are of one copy of a write in the log. Another copy may have been executed before. */
-const refusalsOfCopies: ReadonlySet<Result["kind"]> = new Set([
-  "sessionForgotten",
-  "sessionsFull",
-  "idempotencyMismatch",
-  "tokenRevoked",
-  "forbidden",
-] satisfies Result["kind"][]);
+/** Whether a refusal is only of one copy of a write in the log. Another copy may have been executed before. */
+const isOfOneCopy: Readonly<Record<ResultRefusal["kind"], boolean> & Partial<Record<Result["kind"], boolean>>> = {
+  sessionForgotten: true,
+  sessionsFull: true,
+  idempotencyMismatch: true,
+  tokenRevoked: true,
+  forbidden: true,
+  conditionFailed: false,
+  leaseNotFound: false,
+  leaseFull: false,
+  alreadyCompacted: false,
+  wrongRevision: false,
+  keyChangedTwice: false,
+  tooLarge: false,
+  settingRefused: false,
+};
 
 /** For a write whose result has come. */
 export function outcomeOf({ inDoubt }: PendingWrite, revision: number, result: Result): Outcome {
-  return inDoubt && refusalsOfCopies.has(result.kind) ? overtaken : { kind: "applied", revision, result };
+  return inDoubt && isOfOneCopy[result.kind] === true ? overtaken : { kind: "applied", revision, result };
 }
 
 /** The refusal as it may be given to this write. */

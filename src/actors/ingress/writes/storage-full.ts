@@ -5,11 +5,11 @@
 
 import { unreachable } from "../../../errors/assert.ts";
 import type { Operation } from "../../../kv/command.ts";
-import type { Transaction } from "../../../kv/transaction.ts";
+import type { TransactionOperation } from "../../../kv/transaction.ts";
 import type { SpaceChanged } from "../../protocol/ingress-raft.ts";
 
 /** May it leave more behind than there was? What deletes, compacts, or keeps a lease alive goes on. */
-export function addsData(operation: Operation): boolean {
+export function addsData(operation: Operation | TransactionOperation): boolean {
   switch (operation.kind) {
     case "put":
     case "putAll":
@@ -19,7 +19,10 @@ export function addsData(operation: Operation): boolean {
     case "setting":
       return operation.value !== null;
     case "txn":
-      return mayPut(operation.transaction);
+      // Which branch is taken shows only when it is applied.
+      return operation.transaction.success.some(addsData) || operation.transaction.failure.some(addsData);
+    case "get":
+    case "range":
     case "delete":
     case "deleteRange":
     case "leaseKeepAlive":
@@ -31,13 +34,6 @@ export function addsData(operation: Operation): boolean {
     default:
       return unreachable(operation);
   }
-}
-
-/** In either branch: which one is taken shows only when it is applied. */
-function mayPut({ success, failure }: Transaction): boolean {
-  return [...success, ...failure].some(
-    (operation) => operation.kind === "put" || (operation.kind === "txn" && mayPut(operation.transaction)),
-  );
 }
 
 export function storageFullDetail({ short }: SpaceChanged): string {

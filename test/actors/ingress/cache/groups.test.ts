@@ -5,7 +5,7 @@
 
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { settingLevel } from "../../../../src/actors/ingress/writes/level.ts";
+import { operationLevels } from "../../../../src/codec/level.ts";
 import { ask, problemOf, type Reply } from "../support/client.ts";
 import { FakeNode } from "../support/fake-node.ts";
 
@@ -21,7 +21,7 @@ describe("http: /cache", () => {
     const cacheOrigins = ["http://127.0.0.1:9/files/"];
     const programCaches = [{ name: "own", bytesMax: 1_000, staleMs: 0, timeoutMs: 5_000 }];
     node = await FakeNode.start({ cacheOrigins, programCaches }, (fake) => {
-      fake.configuration = { ...fake.configuration, level: settingLevel };
+      fake.configuration = { ...fake.configuration, level: operationLevels.setting };
     });
   });
 
@@ -124,7 +124,7 @@ describe("http: /cache", () => {
   });
 
   it("says why there are no groups while older nodes are members", async () => {
-    node.configuration = { ...node.configuration, level: settingLevel - 1 };
+    node.configuration = { ...node.configuration, level: operationLevels.setting - 1 };
     node.tellLeadership();
     const problem = problemOf(await put("g", { source: { store: { prefix: "" } } }));
     expect([problem.status, problem.detail]).to.deep.equal([
