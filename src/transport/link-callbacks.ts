@@ -4,7 +4,6 @@
  */
 
 import type { NodeId } from "../raft/types.ts";
-import type { Refusal } from "./hello.ts";
 import type { Sender } from "./link-context.ts";
 import type { PeerMessage } from "./message-parser.ts";
 import type { WriteLogLine } from "./quiet-log.ts";
@@ -29,8 +28,6 @@ export interface LinkCallbacks {
   onDisconnected(peer: NodeId): void;
   /** The peer cannot be dialled, or shows no sign of life: messages to it are being lost. Once an attempt. */
   onUnreachable(peer: NodeId): void;
-  /** One of the two nodes will not talk to the other. It is tried again, with the usual back-off. */
-  onRefused(peer: NodeId, refusal: Refusal): void;
   /** A question: what a node has to read to be a member now. */
   clusterLevel(): number;
   /** A question: of that node's data directory; empty or undefined when it is not known yet. */

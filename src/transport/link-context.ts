@@ -4,7 +4,7 @@
  */
 
 import type { NodeId } from "../raft/types.ts";
-import type { Doorkeeper, Hello, Purpose, Refusal } from "./hello.ts";
+import type { Doorkeeper, Hello, Purpose } from "./hello.ts";
 import type { LinkLimits } from "./limits.ts";
 import type { PeerMessage } from "./message-parser.ts";
 import type { PeerTls } from "./peer-tls.ts";
@@ -54,7 +54,6 @@ export interface LinkContext {
   heardPing(from: NodeId): void;
   disconnected(peer: NodeId): void;
   unreachable(peer: NodeId): void;
-  refusedBy(peer: NodeId, refusal: Refusal): void;
 }
 
 export function noCounts(): LinkCounters {

@@ -295,7 +295,6 @@ export class Links {
       heardPing: (from) => this.#outgoing.get(from)?.redial(),
       disconnected: (peer) => unlessClosed(() => callbacks.onDisconnected(peer)),
       unreachable: (peer) => unlessClosed(() => callbacks.onUnreachable(peer)),
-      refusedBy: (peer, refusal) => unlessClosed(() => callbacks.onRefused(peer, refusal)),
     };
   }
 

@@ -206,7 +206,6 @@ export class PeerLink {
     counters.hellosRefused += 1;
     const message = `peer ${this.#peer} at ${address} and this node refuse each other (${code}): ${detail}`;
     log.say("warn", `refused ${this.#peer} ${code}`, message, { peer: this.#peer, address, code });
-    this.#context.refusedBy(this.#peer, outcome.refusal);
   }
 
   #establish(

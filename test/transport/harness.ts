@@ -6,7 +6,6 @@
 import type { Address } from "../../src/address/address.ts";
 import type { NodeId } from "../../src/raft/types.ts";
 import type { PortTls } from "../../src/tls/mode.ts";
-import type { Refusal } from "../../src/transport/hello.ts";
 import type { LinkLimits } from "../../src/transport/limits.ts";
 import { Links } from "../../src/transport/links.ts";
 import type { PeerMessage } from "../../src/transport/message-parser.ts";
@@ -22,7 +21,6 @@ export type LinkEvent =
       readonly messages: readonly PeerMessage[];
     }
   | { readonly kind: "disconnected" | "unreachable"; readonly peer: NodeId }
-  | { readonly kind: "refused"; readonly peer: NodeId; readonly refusal: Refusal }
   | { readonly kind: "log"; readonly level: string; readonly message: string };
 
 export interface TestNodeOptions {
@@ -69,7 +67,6 @@ export class TestNode {
           record({ kind: "messages", from: nodeId, ...sender, messages }),
         onDisconnected: (peer) => record({ kind: "disconnected", peer }),
         onUnreachable: (peer) => record({ kind: "unreachable", peer }),
-        onRefused: (peer, refusal) => record({ kind: "refused", peer, refusal }),
         onLog: (level, message) => record({ kind: "log", level, message }),
         expectedIncarnation: options.expectedIncarnation ?? (() => undefined),
         clusterLevel: options.clusterLevel ?? (() => 1),
@@ -122,9 +119,11 @@ export class TestNode {
     await this.event(isIt, since);
   }
 
-  async refused(since = 0): Promise<Refusal> {
-    const isRefused = (event: LinkEvent): event is Extract<LinkEvent, { kind: "refused" }> => event.kind === "refused";
-    return (await this.event(isRefused, since)).refusal;
+  /** As the operator is told of it. */
+  async refused(): Promise<{ readonly code: string; readonly detail: string }> {
+    const line = await this.line("refuse each other");
+    const [, code = "", detail = ""] = /refuse each other \((\w+)\): (.*)/s.exec(line) ?? [];
+    return { code, detail };
   }
 
   /** The first `count` messages, in the order they came. */

@@ -156,7 +156,7 @@ describe("the hello", () => {
     const dialing = await startNode("n2", { limits: { backoffMinMs: 1, backoffMaxMs: 1 } });
     dialing.connectTo(accepting);
     for (let since = 0, attempts = 0; attempts < 5; attempts += 1) {
-      await dialing.refused(since);
+      await dialing.next("unreachable", "n1", since);
       since = dialing.events.length;
     }
     for (const node of [accepting, dialing]) {

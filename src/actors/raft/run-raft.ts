@@ -89,7 +89,6 @@ export class RaftRunner {
         onMessages: (from, messages) => this.#onPeerMessages(from, messages),
         onDisconnected: (peer) => this.#pump.push({ kind: "peerDisconnected", peer }),
         onUnreachable: (peer) => this.#pump.push({ kind: "peerUnreachable", peer }),
-        onRefused: () => undefined,
         expectedIncarnation: (nodeId) => expectedIncarnation(this.#state, nodeId),
         clusterLevel: () => levelOf(this.#state.core?.configuration ?? emptyConfiguration),
         hearsLeader: () => (this.#state.core?.leaderId ?? null) !== null,
