@@ -30,7 +30,8 @@ export const boardCells = [
   /** 1 while the cluster refuses new data for want of disk space. */
   "storageFull",
   // store
-  "revisionApplying",
+  /** The number of the batch that is applied, and in the redo file, while LevelDB may lack it; 0 for none. */
+  "pendingBatch",
   "revisionApplied",
   /** The last entry that may have changed settings; shown before `appliedIndex`. */
   "settingsIndex",

@@ -78,6 +78,8 @@ const sometimes = [
   "a disk that was set back was forgiven",
   "an input came from before a restart",
   "history was trimmed",
+  "a pending batch was read",
+  "a pending batch was redone",
   "all nodes were down",
   "a voter was lost for good",
 ] as const;

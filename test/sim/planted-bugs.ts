@@ -259,6 +259,18 @@ const actors: readonly PlantedBug[] = [
     replacement:
       'state.installation = { kind: "entering", snapshot, generation }; state.outbox.applied = generation.meta;',
   },
+  {
+    name: "a pending batch is hidden from readers",
+    file: "actors/store/carry-out",
+    text: 'board.set("pendingBatch", effects.pending.number);',
+    replacement: "",
+  },
+  {
+    name: "a pending batch is lost with its process",
+    file: "storage/state/verify",
+    text: "await storage.write(batch.rows);",
+    replacement: ";",
+  },
 ];
 
 const disk: readonly PlantedBug[] = [

@@ -18,6 +18,8 @@ import { SnapshotTraffic } from "../../src/actors/raft/snapshot-traffic.ts";
 import { createRaftActor, type RaftActorState } from "../../src/actors/raft/state.ts";
 import { turn as turnRaft } from "../../src/actors/raft/turn.ts";
 import { RowStateView } from "../../src/storage/state/level-state-view.ts";
+import { PendingRows } from "../../src/storage/state/pending-rows.ts";
+import type { RedoBatch } from "../../src/storage/state/redo-file.ts";
 import { numberOf } from "../support/numbered-tickets.ts";
 import { LogPart } from "./log-part.ts";
 import type { Machine } from "./machine.ts";
@@ -266,13 +268,21 @@ export class SimulatedProcess implements Life {
   #openView(generation: number): void {
     this.#world.schedule.after(50 + this.#random.below(500), () => {
       if (!this.isAlive) return;
-      const rows = this.store.rows(generation);
+      const written = this.store.rows(generation);
       const { board } = this.store;
+      const load = (): RedoBatch | null => {
+        this.#world.coverage.sometimes("a pending batch was read");
+        return written.redo;
+      };
+      const rows = new PendingRows(
+        { get: (key) => written.get(key), moment: () => momentOf(written) },
+        { number: () => board.get("pendingBatch"), load },
+      );
       this.view = new RowStateView(
         (key) => rows.get(key),
         board,
         () => Promise.resolve(),
-        () => momentOf(rows),
+        () => rows.moment(),
       );
       this.ingressMailbox.push({ kind: "viewOpened", generation });
     });

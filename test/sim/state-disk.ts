@@ -23,8 +23,9 @@ import {
   type SnapshotHeader,
   unpackRows,
 } from "../../src/storage/snapshot/format.ts";
+import type { RedoBatch } from "../../src/storage/state/redo-file.ts";
 import type { Row, RowRange, StateSnapshot, StateStorage } from "../../src/storage/state/state-storage.ts";
-import { verifyState } from "../../src/storage/state/verify.ts";
+import { verifyAndRedo } from "../../src/storage/state/verify.ts";
 import { packRows } from "../storage/snapshot/pack-rows.ts";
 import type { SimulatedDisk, Surface } from "./disk.ts";
 import { SortedRows } from "./sorted-rows.ts";
@@ -43,6 +44,21 @@ export class StateRows implements StateStorage {
   readonly #kinds = new Map<number, SortedRows>();
   /** Batches that a power cut may take, with what they replaced. */
   #unsynced: { readonly rows: RowChanges; readonly replaced: readonly RowChange[] }[] = [];
+  /** What the redo file holds, and what it held before: a power cut leaves either. */
+  redo: RedoBatch | null = null;
+  #olderRedo: RedoBatch | null = null;
+  /** What the board has shown as applied since the last power cut. */
+  shownIndex = 0;
+
+  saveRedo(batch: RedoBatch<RowChanges>): void {
+    this.#olderRedo = this.redo;
+    this.redo = { ...batch, rows: [...batch.rows] };
+  }
+
+  async removeRedo(): Promise<void> {
+    this.#olderRedo = null;
+    this.redo = null;
+  }
 
   get(key: Uint8Array): Uint8Array | undefined {
     return this.#kinds.get(key[0] ?? 0)?.get(keyName(key))?.value;
@@ -62,6 +78,7 @@ export class StateRows implements StateStorage {
   copy(): StateRows {
     const copy = new StateRows();
     for (const [kind, rows] of this.#kinds) copy.#kinds.set(kind, rows.copy());
+    copy.redo = this.redo;
     return copy;
   }
 
@@ -75,6 +92,8 @@ export class StateRows implements StateStorage {
     const batches = this.#unsynced.splice(0);
     for (const { replaced } of batches.toReversed()) this.#apply(replaced);
     for (const { rows } of batches) if (keeps()) this.#apply(rows);
+    if (this.redo !== null && !keeps()) this.redo = this.#olderRedo;
+    this.shownIndex = 0;
   }
 
   read({ from, to, rowsMax, bytesMax, order }: RowRange): Promise<readonly Row[]> {
@@ -194,8 +213,19 @@ export class StateDisk implements Surface {
       for (const generation of this.#generations.keys()) {
         if (generation !== this.#current) this.#generations.delete(generation);
       }
-      const verification = await verifyState(current);
-      if (verification.kind === "prefix") return openedState(this.#current, current);
+      const written = current.get(metaKey);
+      const verification = await verifyAndRedo(current, {
+        load: () => current.redo,
+        remove: () => current.removeRedo(),
+      });
+      if (current.get(metaKey) !== written) this.#world.coverage.sometimes("a pending batch was redone");
+      if (verification.kind === "prefix") {
+        const { appliedIndex } = verification.meta;
+        this.#world.check(appliedIndex >= current.shownIndex, "What is applied outlives its process", () => {
+          return `${this.#disk.node} had applied entry ${current.shownIndex}, and opens its state at ${appliedIndex}`;
+        });
+        return openedState(this.#current, current);
+      }
       this.#world.coverage.sometimes("a state was rebuilt");
     }
     const newest = this.#filesByIndex().at(-1);

@@ -62,6 +62,7 @@ export class StorePart {
     this.#hands = {
       board: this.board,
       nowMs: options.nowMs,
+      saveRedo: (batch) => this.current().saveRedo(batch),
       write: (batch) => this.#write(batch),
       toRaft: (messages) => {
         if (messages.some((message) => message.kind === "storeProposal" && endedBy(message.commands) > 1))
@@ -79,8 +80,8 @@ export class StorePart {
     if (!life.isAlive) return;
     const { swarm } = world;
     const limits = { bytesMax: swarm.historyBytesMax, ageMax: historyAgeMax, revisionsMin: historyRevisionsMin };
-    const { batchEntriesMax, itemsPerStep, dueRowsMax } = swarm;
-    const options = { origin, limits, batchEntriesMax, itemsPerStep, dueRowsMax };
+    const { batchEntriesMax, itemsPerStep, dueRowsMax, redoBytesMax } = swarm;
+    const options = { origin, limits, batchEntriesMax, itemsPerStep, dueRowsMax, redoBytesMax };
     this.#rows = opened.rows;
     this.#state = createStore(options, generationOf(opened), states.newestIndex());
     this.#turn([]);
@@ -106,7 +107,9 @@ export class StorePart {
     if (this.#state === null) throw new Error("the state is open before it is asked");
     const effects = turn(this.#state, inputs);
     carryOut(effects, this.#hands);
-    if (effects.applied !== null) this.#options.onApplied(effects.applied);
+    if (effects.applied === null) return;
+    this.current().shownIndex = effects.applied.appliedIndex;
+    this.#options.onApplied(effects.applied);
   }
 
   #write({ meta, rows: changes }: AppliedBatch): void {

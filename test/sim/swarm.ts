@@ -4,6 +4,7 @@
  * and how often. Each class is on in every second seed, so that no class hides behind another.
  */
 
+import { redoBytesMax } from "../../src/storage/state/redo-file.ts";
 import { Random } from "./random.ts";
 
 export type FaultClass =
@@ -123,6 +124,8 @@ export interface Swarm {
   readonly itemsPerStep: number;
   /** Leases that are looked at and ended together. */
   readonly dueRowsMax: number;
+  /** Of a batch that is told before it is written. */
+  readonly redoBytesMax: number;
   readonly proposalsInFlightMax: number;
   readonly historyBytesMax: number;
   readonly chunkBytesMax: number;
@@ -171,6 +174,7 @@ export function drawSwarm(seed: number, without: ReadonlySet<string>): Swarm {
     nodes,
     stormUs,
     electionTimeoutTicks,
+    redoBytesMax: new Random(seed, "redo").pick([0, 1_000, redoBytesMax, redoBytesMax]),
     heartbeatTicks,
     idleHeartbeatTicks: Math.max(heartbeatTicks, idleTicks),
     preVote: random.chance(0.85),

@@ -2,6 +2,8 @@
  * @module
  * The store's batches: what is committed is executed in order, one batch at a time, and told once it is readable
  * (Figure 2, lastApplied). A large command is executed over many turns, and is still one batch.
+ *
+ * A small batch that clients of this node wait for is readable from the redo file, so it is told before LevelDB has it.
  */
 
 import { crc32 } from "node:zlib";
@@ -15,6 +17,7 @@ import type { WantedRows } from "../../kv/read-ahead.ts";
 import { resultToWire } from "../../kv/result.ts";
 import type { Row, RowReader, Scan } from "../../kv/row.ts";
 import type { Trim } from "../../kv/trim.ts";
+import { fitsRedo } from "../../storage/state/redo-file.ts";
 import type { WireResult } from "../protocol/store-ingress.ts";
 import { onLeasesChanged } from "./expiry.ts";
 import { changedSettings } from "./settings.ts";
@@ -67,8 +70,12 @@ function beginWrite(state: StoreState, batch: AppliedBatch, trim: Trim | null): 
   // One that was planned while the batch was made goes with the next.
   if (state.trim === trim) state.trim = null;
   state.writing = batch;
-  state.outbox.applying = batch.meta;
   state.outbox.write = batch;
+  // Rows of deleted keys may go only once the board has shown the compaction, which this very turn may do.
+  state.isPending = batch.results.length > 0 && trim === null && fitsRedo(batch.rows, state.options.redoBytesMax);
+  if (!state.isPending) return;
+  state.outbox.pending = { number: batch.meta.batch, afterIndex: state.meta.appliedIndex, rows: batch.rows };
+  tellApplied(state, batch);
 }
 
 /**
@@ -111,39 +118,47 @@ export function onRowsRead(state: StoreState, pieces: readonly ReadPiece[]): voi
 }
 
 export function onWritten(state: StoreState): void {
-  const { writing } = state;
+  const { writing, isPending } = state;
   assert(writing !== null, "a write is under way when one is done");
+  if (isPending) state.outbox.pendingWritten = true;
+  else tellApplied(state, writing);
   state.writing = null;
-  const { meta } = writing;
-  const isNews = meta.appliedIndex > state.meta.appliedIndex;
-  state.meta = meta;
-  state.outbox.applied = meta;
-  state.outbox.writeSessions = writing.writeSessions;
+  state.isPending = false;
+  state.meta = writing.meta;
   onLeasesChanged(state, writing.earliestDue);
-  if (!isNews) return;
-  if (writing.settings.length > 0) {
-    state.outbox.settingsIndex = meta.appliedIndex;
-    state.outbox.toIngress.push(changedSettings(writing.settings, meta.appliedIndex));
-  }
-  for (const mark of writing.marks) state.outbox.toRaft.push({ kind: "stateMarked", mark });
-  tellIngress(state, writing.results.map(wireResult));
-  tellRaft(state);
 }
 
-function tellIngress(state: StoreState, results: readonly WireResult[]): void {
-  const { appliedIndex, appliedTerm, revision } = state.meta;
+/** Of the batch that follows `state.meta`. One turn may tell two: a written one, and a pending one behind it. */
+function tellApplied(state: StoreState, batch: AppliedBatch): void {
+  const { outbox } = state;
+  const { meta } = batch;
+  outbox.applied = meta;
+  outbox.writeSessions = batch.writeSessions ?? outbox.writeSessions;
+  if (meta.appliedIndex === state.meta.appliedIndex) return;
+  if (batch.settings.length > 0) {
+    outbox.settingsIndex = meta.appliedIndex;
+    outbox.toIngress.push(changedSettings(batch.settings, meta.appliedIndex));
+  }
+  for (const mark of batch.marks) outbox.toRaft.push({ kind: "stateMarked", mark });
+  tellIngress(state, batch);
+  tellRaft(state, meta.appliedIndex);
+}
+
+function tellIngress(state: StoreState, batch: AppliedBatch): void {
+  const { appliedIndex, appliedTerm, revision } = batch.meta;
+  const results = batch.results.map(wireResult);
   const message = { kind: "batchApplied", appliedIndex, appliedTerm, revision, results } as const;
-  if (results.length > 0 || appliedTerm > state.toldTerm) state.outbox.toIngress.push(message);
-  else state.outbox.progress = message;
+  const isNews = results.length > 0 || appliedTerm > state.toldTerm;
+  if (isNews) state.outbox.toIngress.push(message);
+  state.outbox.progress = isNews ? null : message;
   state.toldTerm = appliedTerm;
 }
 
-function tellRaft(state: StoreState): void {
-  const { awaited, meta } = state;
-  const reached = awaited.findLastIndex((index) => index <= meta.appliedIndex) + 1;
+function tellRaft({ awaited, outbox }: StoreState, appliedIndex: number): void {
+  const reached = awaited.findLastIndex((index) => index <= appliedIndex) + 1;
   if (reached === 0) return;
   awaited.splice(0, reached);
-  state.outbox.toRaft.push({ kind: "applied", index: meta.appliedIndex });
+  outbox.toRaft.push({ kind: "applied", index: appliedIndex });
 }
 
 function wireResult({ sequence, revision, result }: OwnResult): WireResult {

@@ -7,7 +7,9 @@
 import type { Board } from "../../actor/board.ts";
 import type { AppliedBatch } from "../../kv/machine.ts";
 import type { StateMeta } from "../../kv/meta.ts";
+import type { RowChanges } from "../../kv/row.ts";
 import type { WriteSessionCounters } from "../../kv/write-session-row.ts";
+import type { RedoBatch } from "../../storage/state/redo-file.ts";
 import type { StoreToRaft } from "../protocol/raft-store.ts";
 import type { StoreToIngress } from "../protocol/store-ingress.ts";
 import type { StoreEffects, StoreTask } from "./input.ts";
@@ -17,6 +19,8 @@ export interface StoreHands {
   readonly board: Board;
   /** Monotonic, the same for all threads of the process. */
   readonly nowMs: () => number;
+  /** Done when it returns. */
+  readonly saveRedo: (batch: RedoBatch<RowChanges>) => void;
   readonly write: (batch: AppliedBatch) => void;
   readonly toRaft: (messages: readonly StoreToRaft[]) => void;
   readonly toIngress: (messages: readonly StoreToIngress[]) => void;
@@ -25,27 +29,26 @@ export interface StoreHands {
 
 export function carryOut(effects: StoreEffects, hands: StoreHands): void {
   const { board } = hands;
+  if (effects.pendingWritten) board.set("pendingBatch", 0);
+  if (effects.pending !== null) {
+    hands.saveRedo(effects.pending);
+    board.set("pendingBatch", effects.pending.number);
+  }
   if (effects.writeSessions !== null) showWriteSessions(board, effects.writeSessions);
   if (effects.settingsIndex !== null) board.set("settingsIndex", effects.settingsIndex);
   if (effects.applied !== null) showApplied(board, effects.applied, hands.nowMs());
-  if (effects.applying !== null) showApplying(board, effects.applying);
   if (effects.working) board.add("applySteps", 1);
-  if (effects.write !== null) hands.write(effects.write);
   hands.toRaft(effects.toRaft);
   hands.toIngress(effects.toIngress);
   // Read after `appliedIndex` was shown, and ingress looks there after it has shown that it waits: one of the two sees.
   if (effects.progress !== null && board.get("stateAwaited") === 1) hands.toIngress([effects.progress]);
+  if (effects.write !== null) hands.write(effects.write);
   for (const task of effects.tasks) hands.begin(task);
 }
 
 function showWriteSessions(board: Board, { queueFrom, queueEnd, bytes }: WriteSessionCounters): void {
   board.set("writeSessions", queueEnd - queueFrom);
   board.set("writeSessionBytes", bytes);
-}
-
-/** Before the batch is written. */
-function showApplying(board: Board, meta: StateMeta): void {
-  board.set("revisionApplying", meta.revision);
 }
 
 /**

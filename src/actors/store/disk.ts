@@ -23,6 +23,7 @@ import { SnapshotStoppedError, writeSnapshot } from "../../storage/snapshot/writ
 import { configurationIn } from "../../storage/state/configuration-in.ts";
 import { DroppedSpace, type SpaceBounds, spaceBounds } from "../../storage/state/dropped-space.ts";
 import { KnownRows } from "../../storage/state/known-rows.ts";
+import { type RedoBatch, RedoFile } from "../../storage/state/redo-file.ts";
 import type { OpenedGeneration, StateGenerations } from "../../storage/state/state-generations.ts";
 import type { ReadSnapshotChunk, StoreSnapshotChunk } from "../protocol/raft-store.ts";
 import type { ReadPiece } from "./batch.ts";
@@ -53,6 +54,7 @@ const scanBytesMax = 16 * 1024 * 1024;
 /** A generation that is open, and what is kept beside it as long. */
 interface Live extends OpenedGeneration {
   readonly rows: KnownRows;
+  readonly redo: RedoFile;
 }
 
 export class StoreDisk {
@@ -99,6 +101,10 @@ export class StoreDisk {
     return { stateBytes, snapshotBytes: newest === undefined ? 0 : await this.#parts.snapshots.bytesOf(newest) };
   }
 
+  saveRedo(batch: RedoBatch<RowChanges>): void {
+    (this.#next ?? this.#opened).redo.save(batch);
+  }
+
   write(rows: RowChanges): Promise<void> {
     return (this.#next ?? this.#opened).rows.write(rows);
   }
@@ -143,13 +149,14 @@ export class StoreDisk {
     await this.#parts.incoming.close();
     await this.#parts.jobs.close();
     for (const live of this.#next === null ? [this.#opened] : [this.#opened, this.#next]) {
+      live.redo.close();
       await live.rows.close();
       await this.#parts.generations.close(live);
     }
   }
 
   #live(opened: OpenedGeneration): Live {
-    return { ...opened, rows: new KnownRows(opened.storage, this.#parts.fail) };
+    return { ...opened, rows: new KnownRows(opened.storage, this.#parts.fail), redo: new RedoFile(opened.path) };
   }
 
   async #readHistory(fromRevision: number): Promise<StoreInput> {
@@ -275,6 +282,7 @@ export class StoreDisk {
     this.#opened = this.#next;
     this.#next = null;
     await Promise.allSettled(this.#reading);
+    old.redo.close();
     await old.rows.close();
     await this.#reclaim.close();
     this.#reclaim = this.#reclaimOf(this.#opened);

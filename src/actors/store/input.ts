@@ -6,9 +6,10 @@
 import type { AppliedBatch } from "../../kv/machine.ts";
 import type { StateMeta } from "../../kv/meta.ts";
 import type { WantedRows } from "../../kv/read-ahead.ts";
-import type { Row, RowReader } from "../../kv/row.ts";
+import type { Row, RowChanges, RowReader } from "../../kv/row.ts";
 import type { WriteSessionCounters } from "../../kv/write-session-row.ts";
 import type { ClusterTime, Configuration, LogIndex, SnapshotMetadata } from "../../raft/types.ts";
+import type { RedoBatch } from "../../storage/state/redo-file.ts";
 import type {
   RaftToStore,
   ReadSnapshotChunk,
@@ -74,9 +75,11 @@ export type StoreTask =
   | { readonly kind: "retire"; readonly kept: number };
 
 export interface StoreEffects {
-  /** To be shown on the board before `write` begins, and before anything else is done. */
-  readonly applying: StateMeta | null;
-  /** Written and readable: to be shown on the board before any message leaves. */
+  /** LevelDB has the batch that was pending: to be shown on the board first. */
+  readonly pendingWritten: boolean;
+  /** The rows of `write`, if they count as applied already: to be saved, and shown as pending, before `applied`. */
+  readonly pending: RedoBatch<RowChanges> | null;
+  /** Readable: to be shown on the board before any message leaves. */
   readonly applied: StateMeta | null;
   /** To be shown with `applied`; null when they are as before. */
   readonly writeSessions: Readonly<WriteSessionCounters> | null;

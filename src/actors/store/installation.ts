@@ -62,7 +62,6 @@ export function onGenerationEntered(state: StoreState, entered: number): void {
   state.oldest = null;
   state.snapshotIndex = Math.max(state.snapshotIndex, snapshot.lastIncludedIndex);
   state.installation = null;
-  state.outbox.applying = meta;
   state.outbox.applied = meta;
   state.outbox.writeSessions = readCounters(generation.reader, crc32);
   state.outbox.settingsIndex = meta.appliedIndex;

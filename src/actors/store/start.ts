@@ -13,6 +13,7 @@ import { historyAgeMax, historyRevisionsMin } from "../../kv/trim.ts";
 import { IncomingSnapshot } from "../../storage/snapshot/incoming-snapshot.ts";
 import { PoolJobs } from "../../storage/snapshot/jobs.ts";
 import { SnapshotDirectory } from "../../storage/snapshot/snapshot-directory.ts";
+import { redoBytesMax } from "../../storage/state/redo-file.ts";
 import { StateGenerations } from "../../storage/state/state-generations.ts";
 import type { StoreConfig } from "../protocol/config.ts";
 import type { RaftToStore, StoreToRaft } from "../protocol/raft-store.ts";
@@ -57,7 +58,7 @@ export const startStore: StartActor<StoreConfig> = async (context) => {
     revisionsMin: historyRevisionsMin,
   };
   const [newest] = await snapshots.list();
-  const options = { origin: config.origin, limits, batchEntriesMax, itemsPerStep, dueRowsMax };
+  const options = { origin: config.origin, limits, batchEntriesMax, itemsPerStep, dueRowsMax, redoBytesMax };
   return new RunningStore(context, { disk, space }, createStore(options, disk.current(), newest?.index ?? 0));
 };
 
@@ -89,6 +90,7 @@ class RunningStore implements RunningActor {
     this.#hands = {
       board: context.board,
       nowMs: monotonicMs,
+      saveRedo: (batch) => disk.saveRedo(batch),
       write: (batch) => {
         this.#writing = this.#write(batch);
       },

@@ -7,12 +7,14 @@ import { crc32 } from "node:zlib";
 import type { AppliedBatch, MachineEntry } from "../../kv/machine.ts";
 import type { StateMeta } from "../../kv/meta.ts";
 import { ReadAhead } from "../../kv/read-ahead.ts";
+import type { RowChanges } from "../../kv/row.ts";
 import type { Steps } from "../../kv/steps.ts";
 import type { HistoryLimits, OldestChunk, Trim } from "../../kv/trim.ts";
 import { readCounters } from "../../kv/write-session.ts";
 import type { WriteSessionCounters } from "../../kv/write-session-row.ts";
 import { levelOf } from "../../raft/members/configuration.ts";
 import type { LogIndex, SnapshotMetadata, Term } from "../../raft/types.ts";
+import type { RedoBatch } from "../../storage/state/redo-file.ts";
 import type { StoreToRaft } from "../protocol/raft-store.ts";
 import type { BatchApplied, StoreToIngress } from "../protocol/store-ingress.ts";
 import { createExpiry, type Expiry } from "./expiry-state.ts";
@@ -29,6 +31,8 @@ export interface StoreOptions {
   readonly itemsPerStep: number;
   /** Leases that are due, looked at together. */
   readonly dueRowsMax: number;
+  /** Of the rows of a batch whose results are told before LevelDB has it. */
+  readonly redoBytesMax: number;
 }
 
 /** Where an installation stands. Nothing is applied between `building` and its end. */
@@ -63,6 +67,8 @@ export interface StoreState {
   /** The term of the last entry that ingress was told of. */
   toldTerm: Term;
   writing: AppliedBatch | null;
+  /** Whether that batch is pending: it was told as applied when its write began. */
+  isPending: boolean;
   /** Rows in order that the next batch needs; good until it is written. */
   readonly readAhead: ReadAhead;
   /** The batch that is being made: nothing is written before it is done. */
@@ -74,6 +80,8 @@ export interface StoreState {
   /** What this store has proposed last as leader, and at which cluster time; null when nothing in this term. */
   compaction: { readonly revision: number; readonly time: number } | null;
   readonly expiry: Expiry;
+  /** Those of raft that are not looked at yet. */
+  snapshotAsks: number;
   makingSnapshot: boolean;
   /** Index of the newest snapshot that this process knows of. */
   snapshotIndex: LogIndex;
@@ -83,7 +91,8 @@ export interface StoreState {
 }
 
 export interface Outbox {
-  applying: StateMeta | null;
+  pendingWritten: boolean;
+  pending: RedoBatch<RowChanges> | null;
   applied: StateMeta | null;
   writeSessions: Readonly<WriteSessionCounters> | null;
   settingsIndex: LogIndex | null;
@@ -100,7 +109,6 @@ export function createStore(options: StoreOptions, generation: Generation, snaps
   const { meta, configuration, path } = generation;
   const { appliedIndex, appliedTerm } = meta;
   const outbox = emptyOutbox();
-  outbox.applying = meta;
   outbox.applied = meta;
   outbox.writeSessions = readCounters(generation.reader, crc32);
   outbox.toIngress.push({ kind: "generationReady", generation: generation.generation, path, overtakenTerm: 0 });
@@ -117,6 +125,7 @@ export function createStore(options: StoreOptions, generation: Generation, snaps
     awaited: [],
     toldTerm: 0,
     writing: null,
+    isPending: false,
     readAhead: new ReadAhead(),
     making: null,
     trim: null,
@@ -124,6 +133,7 @@ export function createStore(options: StoreOptions, generation: Generation, snaps
     oldest: null,
     compaction: null,
     expiry: createExpiry(),
+    snapshotAsks: 0,
     makingSnapshot: false,
     snapshotIndex,
     installation: null,
@@ -145,7 +155,8 @@ export function collectEffects(state: StoreState): StoreEffects {
 
 function emptyOutbox(): Outbox {
   return {
-    applying: null,
+    pendingWritten: false,
+    pending: null,
     applied: null,
     writeSessions: null,
     settingsIndex: null,

@@ -19,6 +19,7 @@ import { collectEffects, type StoreState } from "./state.ts";
 /** Steps through `inputs`, then begins the next batch if none is being written. */
 export function turn(state: StoreState, inputs: readonly StoreInput[]): StoreEffects {
   for (const input of inputs) onInput(state, input);
+  beginSnapshot(state);
   beginBuild(state);
   beginTrim(state);
   beginExpiry(state);
@@ -78,7 +79,8 @@ function onRaftMessage(state: StoreState, message: RaftToStore): void {
     case "storeProposalTaken":
       return onProposalTaken(state, message);
     case "takeSnapshot":
-      return onTakeSnapshot(state);
+      state.snapshotAsks += 1;
+      return;
     case "readSnapshotChunk":
       state.outbox.tasks.push({ kind: "readChunk", message });
       return;
@@ -93,6 +95,11 @@ function onRaftMessage(state: StoreState, message: RaftToStore): void {
       state.installation = { kind: "asked", snapshot: message.snapshot };
       return;
   }
+}
+
+/** A snapshot has all that was told as applied. It is read from LevelDB, so it waits for a pending batch. */
+function beginSnapshot(state: StoreState): void {
+  for (; state.snapshotAsks > 0 && !state.isPending; state.snapshotAsks -= 1) onTakeSnapshot(state);
 }
 
 function onTakeSnapshot(state: StoreState): void {

@@ -21,6 +21,8 @@ import { type CurrentRecord, decodeRecord } from "../../kv/record.ts";
 import type { KeyRead, StateMoment, StateView } from "../../kv/state-view.ts";
 import { LevelRowMoment } from "./level-row-moment.ts";
 import { openStateDatabase, type StateDatabase } from "./level-state-storage.ts";
+import { PendingRows } from "./pending-rows.ts";
+import { RedoFile } from "./redo-file.ts";
 import { RowStateMoment } from "./row-state-moment.ts";
 import type { RowMoment } from "./state-storage.ts";
 import { verifiedNow } from "./verified.ts";
@@ -28,6 +30,11 @@ import { verifiedNow } from "./verified.ts";
 /** What the view needs of the board (src/actor/board.ts is one). */
 export interface RevisionCells {
   get(cell: "revisionApplied" | "compactedRevision"): number;
+}
+
+/** And what a view on LevelDB needs. */
+export interface StateCells {
+  get(cell: "revisionApplied" | "compactedRevision" | "pendingBatch"): number;
 }
 
 /** Reads the rows of a state; the same for LevelDB and memory. */
@@ -92,20 +99,30 @@ export class RowStateView implements StateView {
 
 /** A view on the generation in `path`, a real path whose keeper main holds. */
 export class LevelStateView extends RowStateView {
-  private constructor(database: StateDatabase, cells: RevisionCells) {
+  private constructor(database: StateDatabase, redo: RedoFile, cells: StateCells) {
+    const rows = new PendingRows(
+      { get: (rowKey) => database.getSync(rowKey), moment: () => new LevelRowMoment(database) },
+      { number: () => cells.get("pendingBatch"), load: () => redo.load() },
+    );
+    const close = async (): Promise<void> => {
+      await database.close();
+      redo.close();
+    };
     super(
-      (rowKey) => database.getSync(rowKey),
+      (rowKey) => rows.get(rowKey),
       cells,
-      () => database.close(),
-      () => new LevelRowMoment(database),
+      close,
+      () => rows.moment(),
     );
   }
 
-  static async open(path: string, cells: RevisionCells): Promise<LevelStateView> {
+  static async open(path: string, cells: StateCells): Promise<LevelStateView> {
     const database = await openStateDatabase(path);
+    const redo = new RedoFile(path);
     try {
-      return new LevelStateView(database, cells);
+      return new LevelStateView(database, redo, cells);
     } catch (cause) {
+      redo.close();
       await database.close();
       throw cause;
     }

@@ -22,7 +22,8 @@ import {
   writeCurrentGeneration,
 } from "./generation.ts";
 import { LevelStateStorage } from "./level-state-storage.ts";
-import { verifyState } from "./verify.ts";
+import { RedoFile } from "./redo-file.ts";
+import { verifyAndRedo, verifyState } from "./verify.ts";
 
 const tablePattern = /\.(ldb|sst)$/;
 
@@ -141,7 +142,8 @@ export class StateGenerations {
     try {
       await this.#keeper.keep(path);
       storage = await LevelStateStorage.open(path);
-      const verification = await verifyState(storage);
+      const redo = new RedoFile(path);
+      const verification = await verifyAndRedo(storage, redo).finally(() => redo.close());
       if (verification.kind === "prefix") return { storage, meta: verification.meta };
       reason = verification.reason;
     } catch (error) {

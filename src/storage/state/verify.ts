@@ -8,6 +8,7 @@ import { crc32 } from "node:zlib";
 import { batchKey, metaKey, numberOfKey, rangeOf, rowPrefixes } from "../../kv/keys.ts";
 import { batchRowsKept, decodeBatchRow, decodeMeta, emptyMeta, type StateMeta } from "../../kv/meta.ts";
 import { RecordFormatError } from "../../kv/record.ts";
+import type { RedoFile } from "./redo-file.ts";
 import type { StateStorage } from "./state-storage.ts";
 
 export type Verification =
@@ -24,6 +25,22 @@ export async function verifyState(storage: StateStorage): Promise<Verification> 
     if (error instanceof RecordFormatError) return damaged(error.message);
     throw error;
   }
+}
+
+/** As `verifyState`, with the batch that was pending when the last process ended, if LevelDB lacks it. */
+export async function verifyAndRedo(
+  storage: StateStorage,
+  file: Pick<RedoFile, "load" | "remove">,
+): Promise<Verification> {
+  const found = await verifyState(storage);
+  if (found.kind === "damaged") return found;
+  const batch = file.load();
+  if (batch === null) return found;
+  const isNext = batch.number === found.meta.batch + 1 && batch.afterIndex === found.meta.appliedIndex;
+  if (isNext) await storage.write(batch.rows);
+  // After a power cut, the state may come to the same number and index again, by other batches.
+  await file.remove();
+  return isNext ? await verifyState(storage) : found;
 }
 
 async function verify(storage: StateStorage): Promise<Verification> {

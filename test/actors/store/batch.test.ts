@@ -131,7 +131,7 @@ describe("a large command", () => {
   it("is executed over many turns, in which others are served, and written and shown as one batch", async () => {
     const store = new Stepped();
     const begun = store.raft(applyMessage([putAll(1, many)]));
-    expect(begun).to.deep.include({ tasks: [{ kind: "rest" }], working: true, write: null, applying: null });
+    expect(begun).to.deep.include({ tasks: [{ kind: "rest" }], working: true, write: null });
     const message = {
       kind: "readSnapshotChunk",
       to: "n2",

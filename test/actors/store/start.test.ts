@@ -12,6 +12,7 @@ import type { IngressToStore, StoreToIngress } from "../../../src/actors/protoco
 import { startStore } from "../../../src/actors/store/start.ts";
 import type { SnapshotMetadata } from "../../../src/raft/types.ts";
 import { LevelStateView } from "../../../src/storage/state/level-state-view.ts";
+import { RedoFile } from "../../../src/storage/state/redo-file.ts";
 import { cleansUp, cleanUp, TestKeeper, temporaryDirectory } from "../../storage/state/support.ts";
 import { applyMessage, bytes, configuration, configurationAt, origin, put } from "./support.ts";
 
@@ -152,7 +153,6 @@ describe("the store on its thread", () => {
     await first.raft.next("applied", ({ index }) => index === 49);
     expect(first.board.get("appliedIndex")).to.equal(49);
     expect(first.board.get("revisionApplied")).to.equal(48);
-    expect(first.board.get("revisionApplying")).to.equal(48);
     expect(new TextDecoder().decode(view.read(bytes("a")).record?.value)).to.equal("1");
     const stateHash = first.board.get("stateHash");
     await view.close();
@@ -165,6 +165,16 @@ describe("the store on its thread", () => {
     expect(opened.configuration).to.deep.equal(configuration);
     expect(second.board.get("stateHash")).to.equal(stateHash);
     expect(second.failures).to.deep.equal([]);
+  });
+
+  it("has saved a batch of its own commands in the redo file when it tells the results", async () => {
+    const store = await start(await temporaryDirectory());
+    const { path } = await store.ingress.next("generationReady");
+    store.raft.edge.send([applyMessage([put(1, "a", "1")])]);
+    await store.ingress.next("batchApplied");
+    const file = new RedoFile(path);
+    expect(file.load()).to.include({ number: 1, afterIndex: 0 });
+    file.close();
   });
 
   it("hands its snapshot to another node, which installs it while its reader reads on", async () => {

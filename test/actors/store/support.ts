@@ -91,7 +91,8 @@ export class Stepped {
   /** What `settle` has not done yet. */
   #unsettled: StoreEffects[] = [];
 
-  constructor(historyBytesMax = 1e9) {
+  /** By default, no batch is told before the test has written it. */
+  constructor(historyBytesMax = 1e9, redoBytesMax = 0) {
     const generation: Generation = {
       generation: 1,
       path: "/state/1",
@@ -100,7 +101,11 @@ export class Stepped {
       configuration: emptyConfiguration,
     };
     const limits = { bytesMax: historyBytesMax, ageMax: 1e9, revisionsMin: 10 };
-    this.state = createStore({ origin, limits, batchEntriesMax: 4, itemsPerStep, dueRowsMax }, generation, 0);
+    this.state = createStore(
+      { origin, limits, batchEntriesMax: 4, itemsPerStep, dueRowsMax, redoBytesMax },
+      generation,
+      0,
+    );
     this.effects = turn(this.state, []);
   }
 

@@ -8,6 +8,7 @@ import { AssertionError } from "../../../src/errors/assert.ts";
 import { currentKey } from "../../../src/kv/keys.ts";
 import { RecordFormatError } from "../../../src/kv/record.ts";
 import { emptyConfiguration } from "../../../src/raft/types.ts";
+import { redoBytesMax } from "../../../src/storage/state/redo-file.ts";
 import {
   applyMessage,
   bytes,
@@ -30,7 +31,6 @@ describe("the store's turn", () => {
       { kind: "generationReady", generation: 1, path: "/state/1", overtakenTerm: 0 },
       { kind: "settingsChanged", whole: true, settings: [], appliedIndex: 0 },
     ]);
-    expect(effects.applying?.revision).to.equal(0);
     expect(effects.applied?.revision).to.equal(0);
   });
 
@@ -39,7 +39,6 @@ describe("the store's turn", () => {
     const begun = store.raft(applyMessage([put(1, "a", "1"), put(2, "b", "2", { term: 3 })]));
     expect(begun.toRaft).to.deep.equal([]);
     expect(begun.toIngress).to.deep.equal([]);
-    expect(begun.applying?.revision).to.equal(2);
     expect(begun.applied).to.equal(null);
     const done = await store.finishWrite();
     expect(done.applied).to.include({ appliedIndex: 2, revision: 2 });
@@ -170,6 +169,13 @@ describe("the store's snapshots", () => {
     const made = store.step({ kind: "snapshotMade", snapshot, bytes: 10 });
     expect(made.toRaft).to.deep.equal([{ kind: "snapshotTaken", snapshot, bytes: 10 }]);
     expect(store.raft({ kind: "takeSnapshot" }).toRaft).to.deep.equal([none]);
+  });
+
+  it("wait for a pending batch, which was told as applied", async () => {
+    const store = new Stepped(1e9, redoBytesMax);
+    store.raft(applyMessage([put(1, "a", "1")]));
+    expect(store.raft({ kind: "takeSnapshot" })).to.deep.include({ tasks: [], toRaft: [] });
+    expect((await store.finishWrite()).tasks).to.deep.equal([{ kind: "makeSnapshot" }]);
   });
 
   it("do not stop it from applying while they are made", async () => {

@@ -87,7 +87,11 @@ export class SteppedNode {
       meta: emptyMeta,
       configuration: emptyConfiguration,
     };
-    this.#store = createStore({ origin, limits, batchEntriesMax: 64, itemsPerStep: 8, dueRowsMax: 8 }, generation, 0);
+    this.#store = createStore(
+      { origin, limits, batchEntriesMax: 64, itemsPerStep: 8, dueRowsMax: 8, redoBytesMax: 0 },
+      generation,
+      0,
+    );
     this.#ingress = createIngress({
       ...ingressDefaults,
       nodeId: this.id,

@@ -11,8 +11,9 @@ import { apply, bytes, cleansUp, cleanUp, del, put, temporaryDirectory } from ".
 class Cells {
   revisionApplied = 0;
   compactedRevision = 0;
+  pendingBatch = 0;
 
-  get(cell: "revisionApplied" | "compactedRevision"): number {
+  get(cell: "revisionApplied" | "compactedRevision" | "pendingBatch"): number {
     return this[cell];
   }
 }

@@ -1,0 +1,108 @@
+/**
+ * @module
+ * The rows as a reader has to see them: those in LevelDB, and over them the batch that is applied and still on its way
+ * there (docs/architecture/storage.md, "The redo file").
+ *
+ * The pending batch is looked for first. If there is none, LevelDB has all that the board had shown by then. If there is
+ * one, LevelDB has at least the batch before it.
+ */
+
+import { crc32 } from "node:zlib";
+import { StorageError } from "../../errors/balsa-error.ts";
+import { keyName, metaKey } from "../../kv/keys.ts";
+import { decodeMeta } from "../../kv/meta.ts";
+import { isBefore, overlaid } from "../../kv/read-ahead.ts";
+import type { Row, RowChange, RowReader, Scan } from "../../kv/row.ts";
+import { changesWithin } from "../../kv/staged-rows.ts";
+import type { RedoBatch } from "./redo-file.ts";
+import type { RowCursor, RowMoment } from "./state-storage.ts";
+import { verifiedNow } from "./verified.ts";
+
+export interface ReadableRows extends RowReader {
+  moment(): RowMoment;
+}
+
+export interface PendingSource {
+  /** The number of the pending batch, as the board shows it; 0 for none. */
+  number(): number;
+  load(): RedoBatch | null;
+}
+
+interface Pending {
+  readonly number: number;
+  /** By `keyName`. */
+  readonly changes: ReadonlyMap<string, RowChange>;
+}
+
+export class PendingRows implements ReadableRows {
+  readonly #written: ReadableRows;
+  readonly #source: PendingSource;
+  #loaded: Pending | null = null;
+
+  constructor(written: ReadableRows, source: PendingSource) {
+    this.#written = written;
+    this.#source = source;
+  }
+
+  get(key: Uint8Array): Uint8Array | undefined {
+    const pending = this.#pending();
+    return pending === null ? this.#written.get(key) : getOver(this.#written, pending, key);
+  }
+
+  moment(): RowMoment {
+    const pending = this.#pending();
+    const written = this.#written.moment();
+    // It may have arrived meanwhile, and later batches too.
+    if (pending === null || lastBatchIn(written) >= pending.number) return written;
+    return {
+      get: (key) => getOver(written, pending, key),
+      scan: (scan) => cursorOver(written.scan(scan), changesWithin(scan, pending.changes.values()), scan),
+      close: () => written.close(),
+    };
+  }
+
+  #pending(): Pending | null {
+    const number = this.#source.number();
+    if (number === 0) return null;
+    if (number === this.#loaded?.number) return this.#loaded;
+    const batch = this.#source.load();
+    if (batch?.number !== number) {
+      // The file is written over only once LevelDB has the batch.
+      if (this.#source.number() !== number) return null;
+      throw new StorageError(`the redo file of the state has lost batch ${number}`);
+    }
+    this.#loaded = { number, changes: new Map(batch.rows.map((row) => [keyName(row.key), row])) };
+    return this.#loaded;
+  }
+}
+
+function lastBatchIn(rows: RowReader): number {
+  const row = rows.get(metaKey);
+  return row === undefined ? 0 : verifiedNow(() => decodeMeta(row, crc32)).batch;
+}
+
+function getOver(written: RowReader, { changes }: Pending, key: Uint8Array): Uint8Array | undefined {
+  const change = changes.get(keyName(key));
+  return change === undefined ? written.get(key) : (change.value ?? undefined);
+}
+
+/** `changes` are those within the scan, in its order. */
+function cursorOver(written: RowCursor, changes: RowChange[], { order }: Scan): RowCursor {
+  if (changes.length === 0) return written;
+  const before = isBefore(order);
+  let merged: Row[] = [];
+  let isAtEnd = false;
+  return {
+    async next(rowsMax) {
+      while (merged.length === 0 && !isAtEnd) {
+        const rows = await written.next(rowsMax);
+        const last = rows.at(-1);
+        isAtEnd = last === undefined;
+        const reached = changes.findLastIndex(({ key }) => last === undefined || !before(last.key, key)) + 1;
+        merged = [...overlaid(rows, changes.splice(0, reached), before)];
+      }
+      return merged.splice(0, rowsMax);
+    },
+    close: () => written.close(),
+  };
+}
