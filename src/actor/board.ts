@@ -53,6 +53,8 @@ export const boardCells = [
   /** What the fullest disk of the data directory has left, and what is to be kept free there; 0 when it does not say. */
   "diskAvailableBytes",
   "diskReserveBytes",
+  /** How large the log may grow before a snapshot is worth its cost. */
+  "logAllowanceBytes",
   // ingress
   /** 1 while ingress waits for the state to move on: the store then tells it of every batch. */
   "stateAwaited",

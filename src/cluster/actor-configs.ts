@@ -64,13 +64,15 @@ function storeConfig({ identity, directory, origin, options }: NodeMakings): Sto
 }
 
 function raftConfig({ identity, begin, addresses, options, seed, connections, credentials }: NodeMakings): RaftConfig {
+  const { snapshotLogBytes = defaults.snapshotLogBytes } = options;
   return {
     identity,
     addresses,
     peerTls: credentials.of("peer"),
-    options: raftOptions(identity.nodeId, seed, options),
+    options: raftOptions(identity.nodeId, seed, { ...options, snapshotLogBytes }),
     bootstrap: begin.kind === "bootstrap",
-    snapshotLogBytes: options.snapshotLogBytes,
+    snapshotLogBytes,
+    usesLogAllowance: options.snapshotLogBytes === undefined,
     peerQueueBytesMax: nodeLimits.peerQueueBytesMax,
     frameBytesMax: nodeLimits.frameBytesMax,
     peerConnectionsMax: connections.peerConnectionsMax,

@@ -68,8 +68,8 @@ export interface NodeOptions {
   /** `level=lease` is answered by the leader's lease; every node of a cluster must have it, and the same election timeout. */
   readonly leaseReads: boolean;
   readonly historyBytesMax: number;
-  /** A snapshot is due when the log exceeds this, or half the last snapshot. */
-  readonly snapshotLogBytes: number;
+  /** A snapshot is due when the log exceeds this, and half the last snapshot. Left out: 64 MiB, more for a larger state. */
+  readonly snapshotLogBytes?: number;
   /** Requests that take so long are logged with the time of each stage; 0 logs none. */
   readonly slowRequestMs: number;
   /** Backups of the cluster that this node makes by itself; none when it is left out. */

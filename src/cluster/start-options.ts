@@ -27,7 +27,6 @@ export async function completeOptions(
     electionTimeoutTicks: defaults.electionTimeoutTicks,
     leaseReads: false,
     historyBytesMax: defaults.historyBytesMax,
-    snapshotLogBytes: defaults.snapshotLogBytes,
     slowRequestMs: defaults.slowRequestMs,
     log: () => undefined,
     ...given,

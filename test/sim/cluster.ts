@@ -236,6 +236,7 @@ export class Cluster implements Surroundings {
       },
       bootstrap: machine.founds,
       snapshotLogBytes: swarm.snapshotLogBytes,
+      usesLogAllowance: false,
       peerQueueBytesMax: 1 << 26,
       frameBytesMax: 1 << 24,
       peerConnectionsMax: 64,

@@ -211,6 +211,7 @@ export class SimulatedProcess implements Life {
       nowMs: this.machine.nowMs(),
       appliedIndex: board.get("appliedIndex"),
       applySteps: board.get("applySteps"),
+      logAllowanceBytes: 0,
       stateAwaited: board.get("stateAwaited") === 1,
       leases: board.get("leases"),
     });

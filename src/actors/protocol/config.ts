@@ -59,6 +59,8 @@ export interface RaftConfig {
   readonly bootstrap: boolean;
   /** A snapshot is due when the log exceeds this, or half the last snapshot. */
   readonly snapshotLogBytes: number;
+  /** Whether the log has to exceed its allowance, too (`logAllowanceOf` in src/storage/reserve.ts). */
+  readonly usesLogAllowance: boolean;
   readonly peerQueueBytesMax: number;
   readonly frameBytesMax: number;
   /** Accepted from peers, and from those that have not said yet who they are. */

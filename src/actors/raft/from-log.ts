@@ -54,10 +54,11 @@ export function takeSnapshotWhenDue(state: RaftActorState, effects: RaftActorEff
   const { logBytes, logBytesLeast, snapshotBytes } = state;
   const { own: room } = state.space;
   if (room === "none") return;
-  const { snapshotLogBytes } = state.config;
+  const { snapshotLogBytes, usesLogAllowance } = state.config;
   const leastBytes = room === "ample" ? snapshotLogBytes : Math.min(snapshotLogBytes, scarceLogBytes);
   const bound = Math.max(leastBytes, snapshotBytes / 2);
   if (logBytes <= bound || logBytes - logBytesLeast <= bound / 2) return;
+  if (usesLogAllowance && logBytes <= state.logAllowanceBytes) return;
   state.snapshotUnderWay = true;
   effects.toStore.push({ kind: "takeSnapshot" });
 }

@@ -35,6 +35,8 @@ export interface Seen {
   readonly stateAwaited: boolean;
   /** The board's: how many leases the state holds. */
   readonly leases: number;
+  /** The board's: how large the log may grow before a snapshot is worth its cost. */
+  readonly logAllowanceBytes: number;
 }
 
 export type RaftActorInput =

@@ -23,7 +23,7 @@ import { AlarmNews } from "./alarm-news.ts";
 import { ApplyLag } from "./apply-lag.ts";
 import { mayWait } from "./from-log.ts";
 import { HeartbeatGauge } from "./heartbeat-gauge.ts";
-import { deferralMs, type RaftActorEffects, type RaftActorInput } from "./input.ts";
+import { deferralMs, type RaftActorEffects, type RaftActorInput, type Seen } from "./input.ts";
 import { InquiryNews } from "./inquiry-news.ts";
 import { expectedIncarnation } from "./known-incarnation.ts";
 import { showOnBoard } from "./show-on-board.ts";
@@ -187,9 +187,14 @@ export class RaftRunner {
     const appliedIndex = board.get("appliedIndex");
     this.#applyLag.onApplied(appliedIndex, board.get("appliedAtUs") / 1000);
     try {
-      const stateAwaited = board.get("stateAwaited") === 1;
-      const [applySteps, leases] = [board.get("applySteps"), board.get("leases")];
-      const seen = { nowMs: this.#now(), appliedIndex, applySteps, stateAwaited, leases };
+      const seen: Seen = {
+        nowMs: this.#now(),
+        appliedIndex,
+        applySteps: board.get("applySteps"),
+        stateAwaited: board.get("stateAwaited") === 1,
+        leases: board.get("leases"),
+        logAllowanceBytes: board.get("logAllowanceBytes"),
+      };
       this.#carryOut(turn(this.#state, inputs, seen));
     } catch (cause) {
       this.#context.fail(cause);

@@ -66,6 +66,8 @@ export interface RaftActorState {
   /** The least that it had since the last snapshot was made: what a snapshot does not free. */
   logBytesLeast: number;
   snapshotBytes: number;
+  /** As last seen on the board. */
+  logAllowanceBytes: number;
   snapshotUnderWay: boolean;
   /** The newest snapshot transfer to each peer that has not ended, by its number. */
   readonly transfers: Map<NodeId, number>;
@@ -104,6 +106,7 @@ export function createRaftActor(config: RaftConfig): RaftActorState {
     logBytes: 0,
     logBytesLeast: 0,
     snapshotBytes: 0,
+    logAllowanceBytes: 0,
     snapshotUnderWay: false,
     transfers: new Map(),
     lastTransfer: 0,

@@ -31,12 +31,13 @@ import type { RaftActorState } from "./state.ts";
 export function turn(
   state: RaftActorState,
   inputs: readonly RaftActorInput[],
-  { nowMs, appliedIndex, applySteps, stateAwaited, leases }: Seen,
+  { nowMs, appliedIndex, applySteps, stateAwaited, leases, logAllowanceBytes }: Seen,
 ): RaftActorEffects {
   const effects = noEffects();
   onAppliedSeen(state, appliedIndex);
   if (state.core !== null && applySteps !== state.applySteps) step(state.core, { kind: "applying" });
   state.applySteps = applySteps;
+  state.logAllowanceBytes = logAllowanceBytes;
   let ticked = false;
   let isDeferralOver = false;
   if (state.core !== null && state.config.options.voteHoldMs > 0) step(state.core, { kind: "clock", nowMs });

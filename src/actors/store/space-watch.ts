@@ -7,14 +7,14 @@ import type { Board } from "../../actor/board.ts";
 import type { Supervisor } from "../../actor/context.ts";
 import type { Room } from "../../raft/log/room.ts";
 import { type DiskSpace, diskSpaceOf } from "../../storage/disk-space.ts";
-import { type Reserve, reserveOf, roomIn, type StateSize } from "../../storage/reserve.ts";
+import { logAllowanceOf, type Reserve, reserveOf, roomIn, type StateSize } from "../../storage/reserve.ts";
 
 const lookMs = 1_000;
 /** So many bytes written since the last look: a small disk may be full before the next second. */
 const writtenBytesMax = 2 * 1024 * 1024;
 
 export interface SpaceWatchContext {
-  readonly board: Pick<Board, "set">;
+  readonly board: Pick<Board, "get" | "set">;
   readonly supervisor: Pick<Supervisor, "log">;
   fail(cause: unknown): void;
 }
@@ -110,8 +110,11 @@ export class SpaceWatch {
     const [tightest] = spaces.filter((space) => space !== null).sort((a, b) => a.availableBytes - b.availableBytes);
     if (tightest === undefined) return;
     const reserve = reserveOf(tightest.totalBytes, size);
-    this.#context.board.set("diskAvailableBytes", tightest.availableBytes);
-    this.#context.board.set("diskReserveBytes", reserve.reserveBytes);
+    const { board } = this.#context;
+    board.set("diskAvailableBytes", tightest.availableBytes);
+    board.set("diskReserveBytes", reserve.reserveBytes);
+    const [historyBytes, spareBytes] = [board.get("historyBytes"), tightest.availableBytes - reserve.reserveBytes];
+    board.set("logAllowanceBytes", logAllowanceOf({ stateBytes: size.stateBytes, historyBytes, spareBytes }));
     this.#enter(roomIn(tightest, reserve, this.#room), tightest, reserve);
   }
 

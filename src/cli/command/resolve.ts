@@ -40,6 +40,11 @@ export class Settings {
     this.#values = values;
   }
 
+  /** Whether it was given, or has a default. */
+  has(name: string): boolean {
+    return this.#valueOf(name) !== undefined;
+  }
+
   text(name: string): string | undefined {
     const value = this.#valueOf(name);
     return typeof value === "string" ? value : undefined;

@@ -63,7 +63,7 @@ export function nodeOptionsOf(settings: Settings, log: (line: LogLine) => void):
     ),
     leaseReads: settings.switch("lease-reads"),
     historyBytesMax: countWithin(settings, "history-bytes", 0, Number.MAX_SAFE_INTEGER),
-    snapshotLogBytes: countWithin(settings, "snapshot-log-bytes", 64 * 1024, Number.MAX_SAFE_INTEGER),
+    ...snapshotsOf(settings),
     slowRequestMs: settings.count("slow-request"),
     ...backupsOf(settings),
     log,
@@ -155,6 +155,11 @@ function isFresh(directory: string): boolean {
   } catch (cause) {
     return isError(cause) && "code" in cause && cause.code === "ENOENT";
   }
+}
+
+function snapshotsOf(settings: Settings): Pick<NodeOptions, "snapshotLogBytes"> {
+  if (!settings.has("snapshot-log-bytes")) return {};
+  return { snapshotLogBytes: countWithin(settings, "snapshot-log-bytes", 64 * 1024, Number.MAX_SAFE_INTEGER) };
 }
 
 function backupsOf(settings: Settings): Pick<NodeOptions, "backups"> {

@@ -150,7 +150,7 @@ export const serveSettings: readonly Setting[] = [
     name: "snapshot-log-bytes",
     type: "bytes",
     placeholder: "bytes",
-    default: defaults.snapshotLogBytes,
+    defaultText: "64MiB, more for a larger state",
     help: "make a snapshot when the log exceeds this",
   },
   {

@@ -29,7 +29,7 @@ function state(appliedIndex: number, appliedTerm: number): StoreOpened {
   return { kind: "opened", appliedIndex, appliedTerm, configuration: emptyConfiguration };
 }
 
-const seen = { nowMs: 0, appliedIndex: 0, applySteps: 0, stateAwaited: false, leases: 0 };
+const seen = { nowMs: 0, appliedIndex: 0, applySteps: 0, stateAwaited: false, leases: 0, logAllowanceBytes: 0 };
 
 describe("what log and state found on disk", () => {
   it("boots when the state stands at an entry of the log, or at its start", () => {

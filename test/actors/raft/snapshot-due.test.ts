@@ -2,6 +2,13 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { SteppedRaft, snapshotAt } from "../support/stepped-raft.ts";
 
+/** Whether a log of that size makes raft ask for a snapshot. */
+async function asksAt(raft: SteppedRaft, bytes: number): Promise<boolean> {
+  const before = raft.toStore.length;
+  await raft.turn({ kind: "fromLog", message: { kind: "size", bytes } });
+  return raft.toStore.slice(before).some(({ kind }) => kind === "takeSnapshot");
+}
+
 describe("the next snapshot", () => {
   it("is due at the bound, and then once the log has grown by half of that over what the last one left", async () => {
     const raft = await SteppedRaft.start(snapshotAt(5));
@@ -17,11 +24,7 @@ describe("the next snapshot", () => {
     await raft.hear({ ...request, entries, leaderCommit: 7 });
     raft.appliedIndex = 7;
     const bound = raft.state.config.snapshotLogBytes;
-    const isAsked = async (bytes: number): Promise<boolean> => {
-      const before = raft.toStore.length;
-      await raft.turn({ kind: "fromLog", message: { kind: "size", bytes } });
-      return raft.toStore.slice(before).some(({ kind }) => kind === "takeSnapshot");
-    };
+    const isAsked = (bytes: number): Promise<boolean> => asksAt(raft, bytes);
     const made = (index: number): Promise<void> =>
       raft.turn({ kind: "fromStore", message: { kind: "snapshotTaken", snapshot: snapshotAt(index), bytes: 1 } });
     expect(await isAsked(bound)).to.equal(false);
@@ -37,5 +40,15 @@ describe("the next snapshot", () => {
     expect(await isAsked(0.1 * bound)).to.equal(false);
     expect(await isAsked(bound)).to.equal(false);
     expect(await isAsked(bound + 1)).to.equal(true);
+  });
+
+  it("waits until the log exceeds its allowance, unless a bound was asked for", async () => {
+    for (const usesLogAllowance of [true, false]) {
+      const raft = await SteppedRaft.start(snapshotAt(5));
+      Object.assign(raft.state.config, { usesLogAllowance });
+      raft.logAllowanceBytes = 3 * raft.state.config.snapshotLogBytes;
+      expect(await asksAt(raft, raft.logAllowanceBytes)).to.equal(!usesLogAllowance);
+      expect(await asksAt(raft, raft.logAllowanceBytes + 1)).to.equal(usesLogAllowance);
+    }
   });
 });

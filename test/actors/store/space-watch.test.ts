@@ -54,6 +54,27 @@ describe("the watch on disk space", () => {
     expect(lines.map((line) => line.split(" ")[0])).to.deep.equal(["warn", "error", "info"]);
   });
 
+  it("allows a log as large as the history, but only a third of the space beyond the reserve", async () => {
+    board.set("historyBytes", 200 * mebibyte);
+    free.set("data", 900 * mebibyte);
+    const made = await start();
+    const allowed = [board.get("logAllowanceBytes") / mebibyte];
+    for (const left of [364, 64, 10]) {
+      free.set("data", left * mebibyte);
+      await made.look();
+      allowed.push(board.get("logAllowanceBytes") / mebibyte);
+    }
+    expect(allowed).to.deep.equal([200, 100, 0, 0]);
+  });
+
+  it("allows a log of half the state, if the present values are larger than their history", async () => {
+    board.set("historyBytes", 20 * mebibyte);
+    stateBytes = 100 * mebibyte;
+    free.set("data", 900 * mebibyte);
+    await start();
+    expect(board.get("logAllowanceBytes")).to.equal(60 * mebibyte);
+  });
+
   it("measures the state anew when something was written", async () => {
     free.set("data", 300 * mebibyte);
     const made = await start();

@@ -137,6 +137,7 @@ export function configOf(id: string, bootstrap: boolean, leaseReads = false): Ra
     options: optionsOf(id, seed, leaseReads),
     bootstrap,
     snapshotLogBytes: 1 << 30,
+    usesLogAllowance: true,
     peerQueueBytesMax: 1 << 26,
     frameBytesMax: 1 << 24,
     peerConnectionsMax: 64,

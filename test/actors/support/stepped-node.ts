@@ -226,6 +226,7 @@ export class SteppedNode {
       nowMs: this.#nowMs,
       appliedIndex: this.#store.meta.appliedIndex,
       applySteps: 0,
+      logAllowanceBytes: 0,
       stateAwaited: this.#ingress.awaitsState,
       leases: this.#store.meta.leases,
     });

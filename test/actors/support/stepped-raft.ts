@@ -48,6 +48,7 @@ export class SteppedRaft {
   appliedIndex = 0;
   stateAwaited = false;
   applySteps = 0;
+  logAllowanceBytes = 0;
   readonly #log: LogActor;
   readonly #storage: SegmentLog;
   #nowMs = 0;
@@ -95,6 +96,7 @@ export class SteppedRaft {
         nowMs: this.#nowMs,
         appliedIndex: this.appliedIndex,
         applySteps: this.applySteps,
+        logAllowanceBytes: this.logAllowanceBytes,
         stateAwaited: this.stateAwaited,
         leases: 0,
       });
