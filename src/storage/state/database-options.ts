@@ -26,6 +26,6 @@ export const stateDatabaseOptions: StateDatabaseOptions = {
   writeBufferSize: 8 * 1024 * 1024,
   cacheSize: 16 * 1024 * 1024,
   compression: false,
-  // Compaction writes each block by a system call of its own; a cold read fetches one.
-  blockSize: 16 * 1024,
+  // Compaction writes each block by a system call of its own. Tables are mapped, so a read touches only a part of one.
+  blockSize: 64 * 1024,
 };
