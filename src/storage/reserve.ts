@@ -24,20 +24,11 @@ const deletionCopies = 3;
 /** The state may have grown by half since its last snapshot: then the next one is due. */
 const snapshotGrowth = 1.5;
 
-/** A put leaves its value as the current record and in the history, beside the one that it replaced. */
-const stateBytesPerLogByte = 3;
-
 export interface StateSize {
   /** Of the present values, as they lie in files. */
   readonly stateBytes: number;
   /** Of the newest snapshot; 0 when there is none. */
   readonly snapshotBytes: number;
-}
-
-export interface Holdings extends Pick<StateSize, "stateBytes"> {
-  readonly historyBytes: number;
-  /** What the disk has left beyond the reserve; below 0 when it is short. */
-  readonly spareBytes: number;
 }
 
 export interface Reserve {
@@ -47,25 +38,15 @@ export interface Reserve {
   readonly floorBytes: number;
 }
 
-/** Covers the next snapshot, the largest deletion, and the work on the way there. */
-export function reserveOf(totalBytes: number, { stateBytes, snapshotBytes }: StateSize): Reserve {
+/** Covers the next snapshot, the largest deletion, and the work on the way there. `deferredBytes`: as `deferredBytesOf`. */
+export function reserveOf(totalBytes: number, { stateBytes, snapshotBytes }: StateSize, deferredBytes = 0): Reserve {
   const workBytes = Math.floor(Math.min(workBytesMax, totalBytes * workShare));
-  const nextSnapshotBytes = snapshotBytes === 0 ? stateBytes : Math.min(stateBytes, snapshotGrowth * snapshotBytes);
+  const grownBytes = snapshotBytes === 0 ? stateBytes : Math.min(stateBytes, snapshotGrowth * snapshotBytes);
+  const nextSnapshotBytes = grownBytes + deferredBytes;
   return {
     reserveBytes: Math.ceil(workBytes + nextSnapshotBytes + deletionCopies * Math.min(stateBytes, deletionBytesMax)),
     floorBytes: Math.floor(Math.min(floorBytesMax, totalBytes * floorShare)),
   };
-}
-
-/**
- * How large a log may grow before a snapshot is worth its cost. A snapshot reads the present values and the history,
- * however small it is once deflated. So the log may be as large as the history, or half as large as both.
- *
- * The allowance shrinks as the disk fills, so that the snapshot finds room for all that came with this log.
- */
-export function logAllowanceOf({ stateBytes, historyBytes, spareBytes }: Holdings): number {
-  const worthBytes = Math.max(historyBytes, (stateBytes + historyBytes) / 2);
-  return Math.max(0, Math.floor(Math.min(worthBytes, spareBytes / stateBytesPerLogByte)));
 }
 
 /** More than the bound by a quarter of the floor is needed to leave `scarce` or `none` again, so that it does not flicker. */

@@ -59,7 +59,7 @@ export interface RaftConfig {
   readonly bootstrap: boolean;
   /** A snapshot is due when the log exceeds this, or half the last snapshot. */
   readonly snapshotLogBytes: number;
-  /** Whether the log has to exceed its allowance, too (`logAllowanceOf` in src/storage/reserve.ts). */
+  /** Whether the log has to exceed its allowance, too (src/storage/log-allowance.ts). */
   readonly usesLogAllowance: boolean;
   readonly peerQueueBytesMax: number;
   readonly frameBytesMax: number;

@@ -42,6 +42,13 @@ export function onLog(state: RaftActorState, message: LogToRaft, effects: RaftAc
   }
 }
 
+/** The allowance falls when history is dropped or the disk fills, also while the log stands still. */
+export function onAllowanceSeen(state: RaftActorState, bytes: number, effects: RaftActorEffects): void {
+  const hasFallen = bytes < state.logAllowanceBytes;
+  state.logAllowanceBytes = bytes;
+  if (hasFallen) takeSnapshotWhenDue(state, effects);
+}
+
 /** Where room is scarce, a log is cut as soon as that frees so much. */
 const scarceLogBytes = 1024 * 1024;
 

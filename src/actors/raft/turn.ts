@@ -11,7 +11,7 @@ import { hasDeferred } from "../../raft/replication/thrift.ts";
 import { step } from "../../raft/step.ts";
 import { applyEffects } from "./apply-effects.ts";
 import { onIngress } from "./from-ingress.ts";
-import { onLog } from "./from-log.ts";
+import { onAllowanceSeen, onLog } from "./from-log.ts";
 import { onService } from "./from-peer.ts";
 import { onAppliedSeen, onStore } from "./from-store.ts";
 import { handOver } from "./hand-over.ts";
@@ -37,7 +37,7 @@ export function turn(
   onAppliedSeen(state, appliedIndex);
   if (state.core !== null && applySteps !== state.applySteps) step(state.core, { kind: "applying" });
   state.applySteps = applySteps;
-  state.logAllowanceBytes = logAllowanceBytes;
+  onAllowanceSeen(state, logAllowanceBytes, effects);
   let ticked = false;
   let isDeferralOver = false;
   if (state.core !== null && state.config.options.voteHoldMs > 0) step(state.core, { kind: "clock", nowMs });

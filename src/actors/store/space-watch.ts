@@ -7,7 +7,8 @@ import type { Board } from "../../actor/board.ts";
 import type { Supervisor } from "../../actor/context.ts";
 import type { Room } from "../../raft/log/room.ts";
 import { type DiskSpace, diskSpaceOf } from "../../storage/disk-space.ts";
-import { logAllowanceOf, type Reserve, reserveOf, roomIn, type StateSize } from "../../storage/reserve.ts";
+import { deferredBytesOf, logAllowanceOf } from "../../storage/log-allowance.ts";
+import { type Reserve, reserveOf, roomIn, type StateSize } from "../../storage/reserve.ts";
 
 const lookMs = 1_000;
 /** So many bytes written since the last look: a small disk may be full before the next second. */
@@ -109,12 +110,16 @@ export class SpaceWatch {
     const spaces = await Promise.all(this.#paths.map((path) => this.#spaceOf(path)));
     const [tightest] = spaces.filter((space) => space !== null).sort((a, b) => a.availableBytes - b.availableBytes);
     if (tightest === undefined) return;
-    const reserve = reserveOf(tightest.totalBytes, size);
     const { board } = this.#context;
+    const stored = {
+      stateBytes: size.stateBytes,
+      historyBytes: board.get("historyBytes"),
+      logBytes: board.get("logBytes"),
+    };
+    const reserve = reserveOf(tightest.totalBytes, size, deferredBytesOf(stored));
     board.set("diskAvailableBytes", tightest.availableBytes);
     board.set("diskReserveBytes", reserve.reserveBytes);
-    const [historyBytes, spareBytes] = [board.get("historyBytes"), tightest.availableBytes - reserve.reserveBytes];
-    board.set("logAllowanceBytes", logAllowanceOf({ stateBytes: size.stateBytes, historyBytes, spareBytes }));
+    board.set("logAllowanceBytes", logAllowanceOf(stored, tightest.availableBytes - reserve.reserveBytes));
     this.#enter(roomIn(tightest, reserve, this.#room), tightest, reserve);
   }
 

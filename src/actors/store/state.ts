@@ -80,8 +80,8 @@ export interface StoreState {
   /** What this store has proposed last as leader, and at which cluster time; null when nothing in this term. */
   compaction: { readonly revision: number; readonly time: number } | null;
   readonly expiry: Expiry;
-  /** Those of raft that are not looked at yet. */
-  snapshotAsks: number;
+  /** Raft asks for one at a time. */
+  isSnapshotAsked: boolean;
   makingSnapshot: boolean;
   /** Index of the newest snapshot that this process knows of. */
   snapshotIndex: LogIndex;
@@ -133,7 +133,7 @@ export function createStore(options: StoreOptions, generation: Generation, snaps
     oldest: null,
     compaction: null,
     expiry: createExpiry(),
-    snapshotAsks: 0,
+    isSnapshotAsked: false,
     makingSnapshot: false,
     snapshotIndex,
     installation: null,

@@ -79,7 +79,7 @@ function onRaftMessage(state: StoreState, message: RaftToStore): void {
     case "storeProposalTaken":
       return onProposalTaken(state, message);
     case "takeSnapshot":
-      state.snapshotAsks += 1;
+      state.isSnapshotAsked = true;
       return;
     case "readSnapshotChunk":
       state.outbox.tasks.push({ kind: "readChunk", message });
@@ -99,10 +99,8 @@ function onRaftMessage(state: StoreState, message: RaftToStore): void {
 
 /** A snapshot has all that was told as applied. It is read from LevelDB, so it waits for a pending batch. */
 function beginSnapshot(state: StoreState): void {
-  for (; state.snapshotAsks > 0 && !state.isPending; state.snapshotAsks -= 1) onTakeSnapshot(state);
-}
-
-function onTakeSnapshot(state: StoreState): void {
+  if (!state.isSnapshotAsked || state.isPending) return;
+  state.isSnapshotAsked = false;
   const hasNothingNew = state.meta.appliedIndex <= state.snapshotIndex;
   if (state.makingSnapshot || state.installation !== null || hasNothingNew) {
     state.outbox.toRaft.push({ kind: "snapshotTaken", snapshot: null, bytes: 0 });

@@ -43,7 +43,7 @@ export function fitsRedo(rows: RowChanges, bytesMax: number): boolean {
   return true;
 }
 
-/** One thread's handle on the file of a generation. It is opened by its first use. Failures are `StorageError`s. */
+/** A handle on the file of a generation, either to save or to load: its first use opens it. Failures are `StorageError`s. */
 export class RedoFile {
   readonly #path: string;
   #descriptor: number | null = null;
@@ -68,7 +68,7 @@ export class RedoFile {
   /** Null when there is no whole batch, as while the next one is being saved. */
   load(): RedoBatch | null {
     try {
-      const descriptor = (this.#descriptor ??= openSync(this.#path, "r+"));
+      const descriptor = (this.#descriptor ??= openSync(this.#path, "r"));
       const head = new Uint8Array(headBytes);
       readSync(descriptor, head, 0, headBytes, 0);
       const bytes = new Uint8Array(headBytes + Math.min(uint32At(head, 5), redoBytesMax));

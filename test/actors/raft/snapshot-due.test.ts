@@ -42,6 +42,16 @@ describe("the next snapshot", () => {
     expect(await isAsked(bound + 1)).to.equal(true);
   });
 
+  it("is due when the allowance falls below a log that stands still", async () => {
+    const raft = await SteppedRaft.start(snapshotAt(5));
+    const bound = raft.state.config.snapshotLogBytes;
+    raft.logAllowanceBytes = 3 * bound;
+    expect(await asksAt(raft, 2 * bound)).to.equal(false);
+    raft.logAllowanceBytes = bound;
+    await raft.turn({ kind: "tick" });
+    expect(raft.toStore).to.deep.include({ kind: "takeSnapshot" });
+  });
+
   it("waits until the log exceeds its allowance, unless a bound was asked for", async () => {
     for (const usesLogAllowance of [true, false]) {
       const raft = await SteppedRaft.start(snapshotAt(5));

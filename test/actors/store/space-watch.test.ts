@@ -38,6 +38,8 @@ describe("the watch on disk space", () => {
     for (const list of [rooms, lines]) list.length = 0;
     free.clear();
     stateBytes = 0;
+    board.set("historyBytes", 0);
+    board.set("logBytes", 0);
   });
 
   it("counts the fullest disk, and tells each change once", async () => {
@@ -67,12 +69,12 @@ describe("the watch on disk space", () => {
     expect(allowed).to.deep.equal([200, 100, 0, 0]);
   });
 
-  it("allows a log of half the state, if the present values are larger than their history", async () => {
-    board.set("historyBytes", 20 * mebibyte);
-    stateBytes = 100 * mebibyte;
+  it("keeps more free while a long log waits for its snapshot", async () => {
+    board.set("historyBytes", 200 * mebibyte);
+    board.set("logBytes", 100 * mebibyte);
     free.set("data", 900 * mebibyte);
     await start();
-    expect(board.get("logAllowanceBytes")).to.equal(60 * mebibyte);
+    expect(board.get("diskReserveBytes")).to.equal((64 + 3 * 36) * mebibyte);
   });
 
   it("measures the state anew when something was written", async () => {
