@@ -4,6 +4,7 @@
  * pre-vote, which no term holds.
  */
 
+import { noteRefusal } from "./election/vote.ts";
 import { committedEntryId } from "./log/log.ts";
 import type { Message } from "./message.ts";
 import { isOfLeader } from "./message-traits.ts";
@@ -13,6 +14,7 @@ import { isVoteBound } from "./reads/lease.ts";
 import { sendAfterWrite } from "./replication/send.ts";
 import { becomeFollower } from "./role.ts";
 import type { RaftState } from "./state.ts";
+import type { Term } from "./types.ts";
 
 /** False when the message is to be ignored, or has been answered as one of an old term. */
 export function settleTerm(state: RaftState, message: Message): boolean {
@@ -25,19 +27,30 @@ export function settleTerm(state: RaftState, message: Message): boolean {
   return true;
 }
 
-/** A node that has given its word elects nobody, in whatever term, but whom the leader itself has told to campaign. */
+/** A request for a vote that gets no answer, and whose term is not taken. Whom the leader has told to campaign is heard. */
 function isDisregarded(state: RaftState, message: Message): boolean {
-  if (message.term < state.currentTerm || !isVoteBound(state)) return false;
-  return message.kind === "preVoteRequest" || (message.kind === "requestVoteRequest" && !message.leadershipTransfer);
+  if (message.kind !== "preVoteRequest" && message.kind !== "requestVoteRequest") return false;
+  if (message.kind === "requestVoteRequest" && message.leadershipTransfer) return false;
+  const why = whyDisregarded(state, message.term);
+  if (why !== null) noteRefusal(state, message, why);
+  return why !== null;
+}
+
+function whyDisregarded(state: RaftState, term: Term): string | null {
+  // A node that has given its word elects nobody, in whatever term.
+  if (term >= state.currentTerm && isVoteBound(state)) return "it holds its vote for a leader's lease";
+  return term > state.currentTerm && isLoyal(state) ? `it believes that ${state.leaderId} leads` : null;
 }
 
 function settleHigherTerm(state: RaftState, message: Message): boolean {
   const { kind } = message;
-  if (kind === "preVoteRequest") return !isLoyal(state);
-  if (kind === "requestVoteRequest" && !message.leadershipTransfer && isLoyal(state)) return false;
+  if (kind === "preVoteRequest") return true;
   // A grant is of the term that this node would begin; a refusal tells of one that has begun.
   if (kind === "preVoteResponse" && message.voteGranted) return true;
-  if (state.role === "leader") note(state, `leads no more: ${message.from} speaks of term ${message.term}`);
+  if (state.role !== "follower") {
+    const did = state.role === "leader" ? "leads" : "campaigns";
+    note(state, `${did} no more: ${message.from} speaks of term ${message.term}`);
+  }
   becomeFollower(state, message.term, isOfLeader(message) ? message.from : null);
   return true;
 }
@@ -61,9 +74,11 @@ function answerLowerTerm(state: RaftState, message: Message): void {
       sendAfterWrite(state, { kind: "appendEntriesMatched", from: id, to: message.from, term, matchIndex: 0 });
     }
   } else if (message.kind === "preVoteRequest") {
+    noteRefusal(state, message, `it is in term ${term}`);
     // Else pre-candidates behind the term of all others would ask for ever.
     sendAfterWrite(state, { kind: "preVoteResponse", ...refusal });
   } else if (message.kind === "requestVoteRequest") {
+    noteRefusal(state, message, `it is in term ${term}`);
     // Figure 2, RequestVote RPC, receiver 1.
     sendAfterWrite(state, { kind: "requestVoteResponse", ...refusal });
   } else if (message.kind === "forwardedProposal") {

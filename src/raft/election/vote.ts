@@ -29,7 +29,7 @@ export function onRequestVoteRequest(state: RaftState, request: RequestVoteReque
     state.votedFor = request.from;
     state.electionElapsedTicks = 0;
   }
-  if (!voteGranted) noteRefusal(state, request, "vote");
+  if (!voteGranted) noteRefusal(state, request, whyRefused(state, request));
   const { id, currentTerm: term, log } = state;
   const committed = committedEntryId(log);
   sendAfterWrite(state, { kind: "requestVoteResponse", from: id, to: request.from, term, voteGranted, committed });
@@ -45,8 +45,11 @@ export function onRequestVoteRequest(state: RaftState, request: RequestVoteReque
 export function onPreVoteRequest(state: RaftState, request: PreVoteRequest): void {
   const isOpen = request.term > state.currentTerm || mayVoteFor(state, request.from);
   const voteGranted = isOpen && isCandidateUpToDate(state, request);
-  if (!voteGranted) noteRefusal(state, request, "pre-vote");
-  if (voteGranted && state.role === "preCandidate" && goesFirst(request, state)) giveUp(state);
+  if (!voteGranted) noteRefusal(state, request, whyRefused(state, request));
+  if (voteGranted && state.role === "preCandidate" && goesFirst(request, state)) {
+    note(state, `campaigns no more: ${request.from} asks at the same time, and goes first`);
+    giveUp(state);
+  }
   const term = voteGranted ? request.term : state.currentTerm;
   const committed = committedEntryId(state.log);
   sendAfterWrite(state, { kind: "preVoteResponse", from: state.id, to: request.from, term, voteGranted, committed });
@@ -75,14 +78,16 @@ function goesFirst(request: PreVoteRequest, { id, log }: RaftState): boolean {
   return !isUpToDate(lastEntryId(log), { term, index }) || request.from < id;
 }
 
-function noteRefusal(state: RaftState, request: PreVoteRequest | RequestVoteRequest, what: string): void {
-  const { lastLogIndex: index, lastLogTerm: term } = request;
-  const own = lastEntryId(state.log);
-  const why = isCandidateUpToDate(state, request)
-    ? `it ${state.leaderId === null ? `votes for ${state.votedFor}` : `follows ${state.leaderId}`}`
-    : "its own log, or one that it has acknowledged, goes further";
-  const ends = `that log ends at ${endOf({ index, term })}, this one at ${endOf(own)}`;
+export function noteRefusal(state: RaftState, request: PreVoteRequest | RequestVoteRequest, why: string): void {
+  const { kind, lastLogIndex: index, lastLogTerm: term } = request;
+  const what = kind === "preVoteRequest" ? "pre-vote" : "vote";
+  const ends = `that log ends at ${endOf({ index, term })}, this one at ${endOf(lastEntryId(state.log))}`;
   note(state, `refuses ${request.from} a ${what} for term ${request.term}: ${why}; ${ends}`);
+}
+
+function whyRefused(state: RaftState, request: PreVoteRequest | RequestVoteRequest): string {
+  if (!isCandidateUpToDate(state, request)) return "its own log, or one that it has acknowledged, goes further";
+  return state.leaderId === null ? `it votes for ${state.votedFor}` : `it follows ${state.leaderId}`;
 }
 
 /** One vote a term, first come first served, and none against a leader that is known (§5.2). */

@@ -10,6 +10,7 @@ import { followsDeclined, takenOf } from "../log/no-room.ts";
 import { lastEntryAtOrBelowTerm, termAt } from "../log/term-runs.ts";
 import { uncoverPendingWrites } from "../log/writes.ts";
 import type { AppendEntriesRequest, HeartbeatRequest } from "../message.ts";
+import { note } from "../note.ts";
 import { bindVote } from "../reads/lease.ts";
 import { becomeFollower, followLeader } from "../role.ts";
 import { noticeLoss } from "../set-back/inquiry.ts";
@@ -66,8 +67,12 @@ export function onHeartbeatRequest(state: RaftState, request: HeartbeatRequest):
 export function hearLeader(state: RaftState, leaderId: NodeId): void {
   assert(state.role !== "leader", "at most one leader is elected in a term (§5.2)");
   assert(state.leaderId === null || state.leaderId === leaderId, "at most one leader is elected in a term (§5.2)");
-  if (state.role !== "follower") becomeFollower(state, state.currentTerm, leaderId);
-  else if (state.leaderId === null) followLeader(state, leaderId);
+  if (state.role !== "follower") {
+    note(state, `campaigns no more: ${leaderId} leads term ${state.currentTerm}`);
+    becomeFollower(state, state.currentTerm, leaderId);
+  } else if (state.leaderId === null) {
+    followLeader(state, leaderId);
+  }
   state.electionElapsedTicks = 0;
   bindVote(state);
   state.removalNoticeIndex = 0;
