@@ -59,7 +59,7 @@ export class PoolJobs implements SnapshotJobs {
       minThreads: 0,
       maxThreads: 2,
       idleTimeout: 5_000,
-      maxQueue: 64,
+      // No `maxQueue`: a start asks for all tables of the state at once. Only paths wait here, since blocks come one by one.
       recordTiming: false,
       atomics: "disabled",
     });

@@ -1,4 +1,4 @@
-import { mkdir, readdir, readFile, rm, truncate, writeFile } from "node:fs/promises";
+import { copyFile, mkdir, readdir, readFile, rm, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
 import { describe, it } from "mocha";
@@ -7,7 +7,7 @@ import { batchKey, metaKey } from "../../../src/kv/keys.ts";
 import { applyBatch } from "../../../src/kv/machine.ts";
 import { batchRowsKept, emptyMeta, type StateMeta } from "../../../src/kv/meta.ts";
 import { ReadAhead } from "../../../src/kv/read-ahead.ts";
-import { inlineJobs } from "../../../src/storage/snapshot/jobs.ts";
+import { inlineJobs, PoolJobs } from "../../../src/storage/snapshot/jobs.ts";
 import { SnapshotDirectory } from "../../../src/storage/snapshot/snapshot-directory.ts";
 import { writeSnapshot } from "../../../src/storage/snapshot/write-snapshot.ts";
 import { stateDatabaseOptions } from "../../../src/storage/state/database-options.ts";
@@ -78,6 +78,21 @@ describe("generations of the state", () => {
     expect(second.meta).to.deep.equal(meta);
     expect(second.generation).to.equal(first.generation);
     expect((await readdir(path)).sort()).to.deep.equal([String(first.generation), "CURRENT"]);
+  });
+
+  it("open with hundreds of tables, each verified in the pool", async () => {
+    const { generations, path, snapshots, keeper } = await home();
+    const first = await generations.open();
+    const { meta } = await apply(first.storage, first.meta, [put("a", "1")]);
+    await first.storage.reclaim(Uint8Array.of(0), Uint8Array.of(255));
+    await generations.close(first);
+    const table = (await readdir(first.path)).find((name) => name.endsWith(".ldb")) ?? "";
+    for (let copy = 1000; copy < 1300; copy++) await copyFile(join(first.path, table), join(first.path, `${copy}.ldb`));
+    const jobs = new PoolJobs(new URL("../../../threads/job.cjs", import.meta.url).href);
+    cleanUp(() => jobs.close());
+    const second = await new StateGenerations(path, snapshots, keeper, jobs).open();
+    cleanUp(() => generations.close(second));
+    expect(second).to.deep.include({ meta, warnings: [], generation: first.generation });
   });
 
   it("are rebuilt empty when a batch is missing, and say so", async () => {
