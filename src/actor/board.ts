@@ -65,6 +65,7 @@ export const boardCells = [
   "backupAtMs",
   // log
   "logBytes",
+  "logRecords",
   "logSyncs",
   "logEntries",
   // frames sent and received on each edge: the difference is the depth of its queue

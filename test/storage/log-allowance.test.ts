@@ -1,11 +1,11 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { deferredBytesOf, logAllowanceOf, type StoredBytes } from "../../src/storage/log-allowance.ts";
+import { deferredBytesOf, logAllowanceOf, type Stored } from "../../src/storage/log-allowance.ts";
 
 const mebibyte = 1024 * 1024;
 
-function stored(state: number, history: number, log = 0): StoredBytes {
-  return { stateBytes: state * mebibyte, historyBytes: history * mebibyte, logBytes: log * mebibyte };
+function stored(state: number, history: number, log = 0): Stored {
+  return { stateBytes: state * mebibyte, historyBytes: history * mebibyte, logBytes: log * mebibyte, logRecords: 1 };
 }
 
 describe("the log's allowance", () => {
@@ -14,6 +14,11 @@ describe("the log's allowance", () => {
       (each) => logAllowanceOf(each, Number.POSITIVE_INFINITY) / mebibyte,
     );
     expect(allowed).to.deep.equal([256, 60, 512, 512]);
+  });
+
+  it("is none for a log of very many records", () => {
+    const allowed = [200_000, 200_001].map((logRecords) => logAllowanceOf({ ...stored(1, 256), logRecords }, 1e12));
+    expect(allowed).to.deep.equal([256 * mebibyte, 0]);
   });
 
   it("asks for room only beyond 64 MiB of log, and for no more than the whole state", () => {

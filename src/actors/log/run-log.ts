@@ -76,6 +76,7 @@ class LogRunner {
     const { actor, effects } = createLogActor(contents, logActorOptions, witness);
     this.#actor = actor;
     this.#context.board.set("logBytes", actor.reportedBytes);
+    this.#context.board.set("logRecords", this.#log.records);
     this.#edge.onMessages((messages) => {
       for (const message of messages) this.#pump.push({ kind: "received", message }, "prompt");
     });
@@ -135,6 +136,7 @@ class LogRunner {
     board.add("logSyncs", 1);
     board.add("logEntries", countEntries(operations));
     board.set("logBytes", bytes);
+    board.set("logRecords", this.#log.records);
     return { kind: "written", bytes };
   }
 

@@ -115,6 +115,7 @@ export class SpaceWatch {
       stateBytes: size.stateBytes,
       historyBytes: board.get("historyBytes"),
       logBytes: board.get("logBytes"),
+      logRecords: board.get("logRecords"),
     };
     const reserve = reserveOf(tightest.totalBytes, size, deferredBytesOf(stored));
     board.set("diskAvailableBytes", tightest.availableBytes);

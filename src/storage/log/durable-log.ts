@@ -53,6 +53,10 @@ export class DurableLog {
     return head;
   }
 
+  get records(): number {
+    return this.#storage.records;
+  }
+
   read(range: LogRange): Promise<readonly PackedEntry[]> {
     return this.#storage.read(range);
   }

@@ -59,6 +59,8 @@ export interface LogRange {
  * follow it.
  */
 export interface LogStorage {
+  /** How many hold the entries above the start. */
+  readonly records: number;
   /** First, once. Throws `StorageError` when anything does not verify; nothing is mended. */
   open(): Promise<LogContents>;
 

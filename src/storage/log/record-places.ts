@@ -25,6 +25,10 @@ export class RecordPlaces {
     this.#lastIndex = startIndex;
   }
 
+  get count(): number {
+    return this.#firsts.length;
+  }
+
   /** Of the first record; null when there is none. */
   get firstAddress(): Address | null {
     return this.#addresses[0] ?? null;

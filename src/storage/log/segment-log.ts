@@ -62,6 +62,10 @@ export class SegmentLog implements LogStorage {
     };
   }
 
+  get records(): number {
+    return this.#image.places.count;
+  }
+
   kept(operations: readonly LogOperation[]): EntryId {
     const { start, last, terms } = this.#image;
     let index = last.index;

@@ -149,6 +149,7 @@ describe("the log actor on a disk", () => {
       entries.map((found) => (found.kind === "command" ? Buffer.from(found.command).toString() : "")),
     ).to.deep.equal(["command 1", "command 2", "command 3"]);
     expect(raft.board.get("logBytes")).to.be.greaterThan(0);
+    expect(raft.board.get("logRecords")).to.be.greaterThan(0);
     await second.stop();
   });
 
