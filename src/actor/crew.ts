@@ -6,6 +6,7 @@
 
 import { MessageChannel, type MessagePort, Worker } from "node:worker_threads";
 import type { Remote } from "comlink";
+import { TerminationLatch } from "../termination/latch.ts";
 import type { Credentials } from "../tls/credentials.ts";
 import type { TlsPort } from "../tls/mode.ts";
 import { Board, createBoardMemory } from "./board.ts";
@@ -21,6 +22,7 @@ import {
 } from "./context.ts";
 import { Edge } from "./edge.ts";
 import { threadFlags } from "./exec-argv.ts";
+import { enrolThread, terminateThread } from "./terminate.ts";
 import {
   type Failure,
   failureOf,
@@ -70,16 +72,6 @@ interface Actor {
 
 /** For a thread that is still starting to end by itself. */
 const exitGraceMs = 1_000;
-
-/** Of all crews in this process, until they end. */
-const threads = new Set<Worker>();
-
-/** Ends them all. False when one goes on after `waitMsMax`: it waits for the system. */
-export async function endThreads(waitMsMax: number): Promise<boolean> {
-  const ended = Promise.all([...threads].map((worker) => worker.terminate()));
-  await Promise.race([ended, new Promise((resolve) => void setTimeout(resolve, waitMsMax))]);
-  return threads.size === 0;
-}
 
 /** The threads of one node. */
 export class Crew {
@@ -157,7 +149,7 @@ export class Crew {
 
   /** Ends one thread as if it had crashed. */
   crash(name: ActorName): void {
-    void this.#actor(name).worker.terminate();
+    void terminateThread(this.#actor(name).worker);
   }
 
   /** Blocks one thread solid. */
@@ -225,10 +217,12 @@ export class Crew {
     const control = new MessageChannel();
     const supervisor = new MessageChannel();
     const { entry, config } = options.actors[name];
+    const latch = new TerminationLatch();
     const data: ThreadData = {
       name,
       config,
       board: this.boardMemory,
+      latch: latch.memory,
       edges,
       control: control.port2,
       supervisor: supervisor.port2,
@@ -239,7 +233,7 @@ export class Crew {
       workerData: data,
       transferList: [...Object.values(edges), control.port2, supervisor.port2],
     });
-    threads.add(worker);
+    enrolThread(worker, latch);
     const started = new Promise<void>((resolve) => {
       exposeOn<SupervisorControl>(supervisor.port1, supervisorFor(name, options.handlers, resolve));
     });
@@ -256,7 +250,6 @@ export class Crew {
     });
     const exited = new Promise<void>((resolve) => {
       worker.on("exit", (exitCode) => {
-        threads.delete(worker);
         resolve();
         const unknown = { name: "Error", message: `its thread exited with code ${exitCode}`, stack: "" };
         if (!this.#stopping) this.#onEnd(new ActorEndedError(name, failure ?? unknown));
@@ -276,7 +269,7 @@ export class Crew {
  */
 async function terminateActor({ worker, control, exited, hasStarted }: Actor): Promise<void> {
   if (!hasStarted()) await Promise.race([control.exit().catch(() => undefined), exited, timeout(exitGraceMs)]);
-  await worker.terminate();
+  await terminateThread(worker);
 }
 
 /** A channel an edge; each end under the actor that holds it, by the name of the other. */

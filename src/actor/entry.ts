@@ -4,6 +4,7 @@
  */
 
 import { type MessagePort, parentPort, workerData } from "node:worker_threads";
+import { adoptLatch, TerminationLatch } from "../termination/latch.ts";
 import { Board } from "./board.ts";
 import { exposeOn, wrapPort } from "./comlink-port.ts";
 import type { ActorContext, ActorName, LogFields, RunningActor, StartActor, Supervisor } from "./context.ts";
@@ -17,6 +18,7 @@ import { keepTickShape } from "./tick-shape.ts";
 export function runActor<Config>(start: StartActor<Config>, forms: MessageForms = plainForms): void {
   void keepTickShape();
   const data = workerData as ThreadData;
+  adoptLatch(new TerminationLatch(data.latch));
   // Under a load, no collection that could wait makes a heartbeat wait.
   returnMemory(data.name === "raft");
   const board = new Board(data.board);

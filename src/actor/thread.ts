@@ -14,6 +14,8 @@ export interface ThreadData {
   readonly name: ActorName;
   readonly config: unknown;
   readonly board: SharedArrayBuffer;
+  /** The memory of its `TerminationLatch`. */
+  readonly latch: SharedArrayBuffer;
   /** The data plane, by the name of the other actor. */
   readonly edges: Readonly<Record<string, MessagePort>>;
   /** Main calls the actor here. */

@@ -3,7 +3,7 @@
  * The end of a process that runs nodes, whatever its threads do.
  */
 
-import { endThreads } from "../actor/crew.ts";
+import { endThreads } from "../actor/terminate.ts";
 
 /**
  * Node.js waits for its threads when it exits, and a thread for a disk that hangs. So if one goes on for `threadsMsMax`,

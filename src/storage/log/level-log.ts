@@ -15,6 +15,7 @@ import { decode } from "../../codec/codec.ts";
 import { StorageError } from "../../errors/balsa-error.ts";
 import type { HardState, LogIndex, SnapshotMetadata } from "../../raft/types.ts";
 import { explainOpenFailure } from "../data-directory.ts";
+import { LatchedLevel } from "../latched-level.ts";
 import type { LogOperation } from "./log-storage.ts";
 import { type ChainLink, checksum, describeFault, findFault, openRecord, writeU64 } from "./record.ts";
 import type { LogStart } from "./segment.ts";
@@ -49,7 +50,7 @@ export class LevelLog {
 
   /** Throws `StartError` when another process has it open, `StorageError` when it cannot be opened. */
   static async open(directory: string): Promise<LevelLog> {
-    const level = new Level<Buffer, Buffer>(directory, options);
+    const level = new LatchedLevel<Buffer, Buffer>(directory, options);
     try {
       await level.open();
     } catch (cause) {

@@ -8,9 +8,10 @@
  */
 
 import { setImmediate } from "node:timers/promises";
-import { Level } from "level";
+import type { Level } from "level";
 import { StorageError } from "../../errors/balsa-error.ts";
 import type { RowChange, RowChanges } from "../../kv/row.ts";
+import { LatchedLevel } from "../latched-level.ts";
 import { stateDatabaseOptions } from "./database-options.ts";
 import type { SpacedRows } from "./dropped-space.ts";
 import { readScattered, type ScannedRows, type ScatteredScan } from "./scattered-rows.ts";
@@ -27,7 +28,7 @@ const largeRowBytes = 4096;
 
 /** `path` is a real path whose keeper main has opened, and stays open longer than this handle. */
 export async function openStateDatabase(path: string): Promise<StateDatabase> {
-  const database: StateDatabase = new Level(path, { ...stateDatabaseOptions });
+  const database: StateDatabase = new LatchedLevel(path, { ...stateDatabaseOptions });
   await failing(`cannot open the state in ${path}`, () => database.open());
   return database;
 }
