@@ -7,8 +7,8 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { Worker } from "node:worker_threads";
 import type { TerminationLatch } from "../termination/latch.ts";
 
-/** For a latch as the process exits. It is held for microseconds, unless the disk hangs. */
-const exitWaitMsMax = 1_000;
+/** For a latch as the process exits. It is held for microseconds, longer on a slow disk, and for ever by a thread that died. */
+const exitWaitMsMax = 30_000;
 
 /** Of all crews in this process, until they end. */
 const threads = new Map<Worker, TerminationLatch>();

@@ -9,6 +9,7 @@ import { afterEach, beforeEach, describe, it } from "mocha";
 const program = fileURLToPath(new URL("./support/iterating-program.js", import.meta.url));
 /** Without the latch, most runs abort. */
 const runs = 3;
+const options = { encoding: "utf8", timeout: 20_000, killSignal: "SIGKILL" } as const;
 
 describe("main's handle on a state whose threads were making iterators", () => {
   let directory: string;
@@ -23,7 +24,7 @@ describe("main's handle on a state whose threads were making iterators", () => {
   for (const [way, when] of Object.entries(ways)) {
     it(`closes when ${when}`, () => {
       for (let run = 0; run < runs; run++) {
-        const { status, stderr } = spawnSync(process.execPath, [program, way, directory], { encoding: "utf8" });
+        const { status, stderr } = spawnSync(process.execPath, [program, way, directory], options);
         expect({ status, stderr }).to.deep.equal({ status: 0, stderr: "" });
       }
     }).timeout(60_000);
