@@ -153,6 +153,8 @@ export function freeWindow(progress: Progress): void {
  * meet at `probeIndex` at the highest (§5.3, and the optimisation at its end).
  */
 export function stepBack(progress: Progress, prevLogIndex: LogIndex, probeIndex: LogIndex): boolean {
+  // No append is sent beside a snapshot. And `nextIndex` says from where on the log is kept for the member.
+  if (progress.kind === "snapshot") return false;
   if (progress.kind === "replicate") {
     if (prevLogIndex <= progress.matchIndex) return false;
     progress.nextIndex = progress.matchIndex + 1;

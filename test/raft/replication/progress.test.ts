@@ -108,6 +108,13 @@ describe("progress", () => {
     expect(probe.nextIndex).to.equal(9);
   });
 
+  it("a rejection that comes while a snapshot is under way changes nothing", () => {
+    const progress = createProgress({ id: "b", incarnation: "" }, 2, window);
+    becomeSnapshot(progress, 20);
+    expect(stepBack(progress, 20, 3)).to.equal(false);
+    expect(progress).to.include({ kind: "snapshot", nextIndex: 21 });
+  });
+
   it("a rejected probe goes back to the hint, never to what is known to match", () => {
     const probe = createProgress({ id: "b", incarnation: "" }, 9, window);
     expect(stepBack(probe, 8, 3)).to.equal(true);
