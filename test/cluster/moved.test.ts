@@ -56,4 +56,23 @@ describe("nodes that have all moved at once", function () {
       });
     }
   });
+
+  it("find each other at the URL that one of them is to join", async () => {
+    const joining = ({ httpUrl }: BalsaNode): StartOptions => ({
+      begin: { kind: "join", url: httpUrl, learner: false },
+    });
+    const first = await start(0, { begin: { kind: "bootstrap" } });
+    await first.ready();
+    nodes = [first, await start(1, joining(first))];
+    await Promise.all(nodes.map((node) => node.ready()));
+    await first.client.put("kept", "1");
+    await Promise.all(nodes.map((node) => node.crash()));
+
+    const moved = await start(0, { begin: { kind: "continue" } });
+    nodes = [moved];
+    const second = await start(1, joining(moved));
+    nodes.push(second);
+    await second.ready();
+    expect(await second.client.getText("kept")).to.equal("1");
+  });
 });
