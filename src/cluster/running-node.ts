@@ -288,7 +288,7 @@ export class RunningNode implements BalsaNode {
       this.#options.log({ level, actor: "main", message, fields: standingFields(this.standing) });
     };
     const { signal } = this.#abandon;
-    const { heal, peers = [], begin: given } = this.#options;
+    const { heal, peers = [] } = this.#options;
     const { clusterId } = this.#identity;
     const [calls, own] = [this.#calls, this.#own];
     const expectPeers = (places: readonly PeerPlace[]): Promise<void> => this.#crew.expectPeers(places);
@@ -311,7 +311,7 @@ export class RunningNode implements BalsaNode {
           clusterId,
           calls,
           own,
-          peerUrls: given.kind === "join" ? [...peers, given.url] : peers,
+          peerUrls: peers,
           expectPeers,
           signal,
           say,

@@ -1,4 +1,7 @@
+import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
@@ -57,22 +60,27 @@ describe("nodes that have all moved at once", function () {
     }
   });
 
-  it("find each other at the URL that one of them is to join", async () => {
-    const joining = ({ httpUrl }: BalsaNode): StartOptions => ({
-      begin: { kind: "join", url: httpUrl, learner: false },
-    });
-    const first = await start(0, { begin: { kind: "bootstrap" } });
-    await first.ready();
-    nodes = [first, await start(1, joining(first))];
-    await Promise.all(nodes.map((node) => node.ready()));
-    await first.client.put("kept", "1");
-    await Promise.all(nodes.map((node) => node.crash()));
-
-    const moved = await start(0, { begin: { kind: "continue" } });
-    nodes = [moved];
-    const second = await start(1, joining(moved));
-    nodes.push(second);
-    await second.ready();
-    expect(await second.client.getText("kept")).to.equal("1");
+  it("ask nothing at the URL that they once joined, which may be somebody else's by now", async () => {
+    const asked: unknown[] = [];
+    const stranger = createServer((request, response) => {
+      asked.push(request.url);
+      response.end("{}");
+    }).listen(0, "127.0.0.1");
+    await once(stranger, "listening");
+    try {
+      const first = await start(0, { begin: { kind: "bootstrap" } });
+      await first.ready();
+      await first.close();
+      const url = `http://127.0.0.1:${(stranger.address() as AddressInfo).port}`;
+      const moved = await start(0, { begin: { kind: "join", url, learner: false } });
+      nodes = [moved];
+      await until("the cluster knows the new address", async () => {
+        const [member] = await moved.client.members.list();
+        return member?.httpAddr === new URL(moved.httpUrl).host ? true : undefined;
+      });
+      expect(asked).to.deep.equal([]);
+    } finally {
+      stranger.close();
+    }
   });
 });

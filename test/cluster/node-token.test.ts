@@ -62,8 +62,8 @@ describe("a cluster that asks for tokens", function () {
     const second = await start("n2", { begin, nodeToken });
     await second.ready();
     await second.client.put("a", "2");
-    // At other addresses, which it tells the cluster through its own port.
-    await (await start("n2", { begin, nodeToken })).ready();
+    // At other addresses, which it tells the cluster through its own port. n1 has moved, too, and may not have told it yet.
+    await (await start("n2", { begin, nodeToken, peers: [begin.url] })).ready();
     const { host } = new URL(nodes.get("n2")?.httpUrl ?? "");
     await until("n1 knows where n2 is", async () => {
       const members = await nodes.get("n1")?.client.members.list();
