@@ -78,15 +78,20 @@ export function encodeDeleted(key: Uint8Array, modRevision: number, crc32: Crc32
 /** Verifies the row against its key and itself. The value is a view of it. Throws `RecordFormatError`. */
 export function decodeRecord(key: Uint8Array, row: Uint8Array, crc32: Crc32): CurrentRecord {
   if (row.length < headerBytes) throw new RecordFormatError(`a record of ${row.length} bytes`);
-  const hash = uint32At(row, 0);
-  if (hash !== crc32(row.subarray(4), crc32(key))) throw new RecordFormatError("the checksum of a record is wrong");
+  if (hashOfRow(row) !== crc32(row.subarray(4), crc32(key)))
+    throw new RecordFormatError("the checksum of a record is wrong");
   if (row[4] !== formatVersion) throw new RecordFormatError(`a record of format ${row[4] ?? 0}`);
-  const modRevision = wholeAt(row, 14);
-  if (row[5] === kinds.deleted) return { kind: "deleted", modRevision };
-  if (row[5] !== kinds.value) throw new RecordFormatError(`a record of kind ${row[5] ?? 0}`);
+  if (row[5] !== kinds.value && !isDeletedRow(row)) throw new RecordFormatError(`a record of kind ${row[5] ?? 0}`);
+  return recordOfRow(row);
+}
+
+/** Of a row that this process encoded, or that was verified. The value is a view of it. */
+export function recordOfRow(row: Uint8Array): CurrentRecord {
+  const modRevision = modRevisionOfRow(row);
+  if (isDeletedRow(row)) return { kind: "deleted", modRevision };
   return {
     kind: "value",
-    hash,
+    hash: hashOfRow(row),
     createRevision: wholeAt(row, 6),
     modRevision,
     version: wholeAt(row, 22),

@@ -11,17 +11,20 @@
  *   deleted above `floor` was dropped. Such rows go only with history up to `compactedRevision`, which is raised on the
  *   board first.
  *
- * The revisions of one view never go back.
+ * The revisions of one view never go back. So a row that was read is kept until `floor` rises: it is exact at `floor`, and
+ * a second read needs neither LevelDB nor a checksum.
  */
 
 import { crc32 } from "node:zlib";
 import { currentKey, metaKey } from "../../kv/keys.ts";
 import { decodeMeta } from "../../kv/meta.ts";
-import { type CurrentRecord, decodeRecord } from "../../kv/record.ts";
+import { type CurrentRecord, decodeRecord, recordOfRow } from "../../kv/record.ts";
 import type { KeyRead, StateMoment, StateView } from "../../kv/state-view.ts";
+import { hashOfKey } from "./key-hash.ts";
 import { LevelRowMoment } from "./level-row-moment.ts";
 import { openStateDatabase, type StateDatabase } from "./level-state-storage.ts";
 import { PendingRows } from "./pending-rows.ts";
+import { RecentRows } from "./recent-rows.ts";
 import { RedoFile } from "./redo-file.ts";
 import { RowStateMoment } from "./row-state-moment.ts";
 import type { RowMoment } from "./state-storage.ts";
@@ -37,12 +40,17 @@ export interface StateCells {
   get(cell: "revisionApplied" | "compactedRevision" | "pendingBatch"): number;
 }
 
+/** Some 13 000 rows with values of 256 bytes. */
+const keptBytes = 4 * 1024 * 1024;
+
 /** Reads the rows of a state; the same for LevelDB and memory. */
 export class RowStateView implements StateView {
   readonly #get: (rowKey: Uint8Array) => Uint8Array | undefined;
   readonly #cells: RevisionCells;
   readonly #close: () => Promise<void>;
   readonly #openMoment: () => RowMoment;
+  /** Verified rows, by the user's key, that are exact at `#floor`. */
+  readonly #kept = new RecentRows(keptBytes);
   #floor = 0;
 
   constructor(
@@ -61,6 +69,13 @@ export class RowStateView implements StateView {
   }
 
   read(key: Uint8Array): KeyRead {
+    const revision = this.revision();
+    const hash = hashOfKey(key);
+    const kept = this.#kept.get(key, hash);
+    return kept === undefined ? this.#readRow(key, hash) : keyRead(revision, recordOfRow(kept));
+  }
+
+  #readRow(key: Uint8Array, hash: number): KeyRead {
     const rowKey = currentKey(key);
     for (;;) {
       const floor = this.revision();
@@ -73,7 +88,8 @@ export class RowStateView implements StateView {
       }
       const record: CurrentRecord = verifiedNow(() => decodeRecord(key, row, crc32));
       this.#raise(record.modRevision);
-      return { revision: this.#floor, record: record.kind === "value" ? record : undefined };
+      this.#kept.set(key, hash, row);
+      return keyRead(this.#floor, record);
     }
   }
 
@@ -93,8 +109,14 @@ export class RowStateView implements StateView {
   }
 
   #raise(revision: number): void {
-    if (revision > this.#floor) this.#floor = revision;
+    if (revision <= this.#floor) return;
+    this.#floor = revision;
+    this.#kept.clear();
   }
+}
+
+function keyRead(revision: number, record: CurrentRecord): KeyRead {
+  return { revision, record: record.kind === "value" ? record : undefined };
 }
 
 /** A view on the generation in `path`, a real path whose keeper main holds. */

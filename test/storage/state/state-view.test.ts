@@ -1,4 +1,5 @@
 import { expect } from "chai";
+import fc from "fast-check";
 import { describe, it } from "mocha";
 import { StorageError } from "../../../src/errors/balsa-error.ts";
 import { currentKey } from "../../../src/kv/keys.ts";
@@ -39,7 +40,7 @@ describe("the view of the state", () => {
     const view = viewOn(storage, cells);
     let meta: StateMeta = (await apply(storage, emptyMeta, [put("a", "1"), put("b", "1")])).meta;
     cells.revisionApplied = meta.revision;
-    expect(read(view, "a")).to.deep.equal({ revision: 2, value: "1" });
+    expect(read(view, "b")).to.deep.equal({ revision: 2, value: "1" });
 
     // Written, and not on the board yet.
     meta = (await apply(storage, meta, [put("c", "1"), put("a", "2"), del("b"), put("d", "1")])).meta;
@@ -51,6 +52,63 @@ describe("the view of the state", () => {
 
     cells.revisionApplied = meta.revision;
     expect(read(view, "a")).to.deep.equal({ revision: 6, value: "2" });
+  });
+
+  it("reads a row once for as long as the revision stays", async () => {
+    const storage = new MemoryStateStorage();
+    const cells = new Cells();
+    let rowsRead = 0;
+    const get = (key: Uint8Array): Uint8Array | undefined => {
+      rowsRead += 1;
+      return storage.get(key);
+    };
+    const { meta } = await apply(storage, emptyMeta, [put("a", "1")]);
+    const view = new RowStateView(
+      get,
+      cells,
+      async () => undefined,
+      () => storage.moment(),
+    );
+    rowsRead = 0;
+    const first = view.read(bytes("a"));
+    expect(view.read(bytes("a"))).to.deep.equal(first);
+    expect(rowsRead).to.equal(1);
+
+    cells.revisionApplied = (await apply(storage, meta, [put("a", "2")])).meta.revision;
+    expect(read(view, "a")).to.deep.equal({ revision: 2, value: "2" });
+    expect(rowsRead).to.equal(2);
+  });
+
+  it("is exact and no older than the board, in any order of writes, reads and moments", async () => {
+    const step = fc.tuple(
+      fc.constantFrom("put", "delete", "show", "moment", "read", "read"),
+      fc.constantFrom("a", "b"),
+    );
+    const property = fc.asyncProperty(fc.array(step, { maxLength: 40, size: "max" }), async (steps) => {
+      const storage = new MemoryStateStorage();
+      const cells = new Cells();
+      const view = viewOn(storage, cells);
+      const byRevision: Record<string, string | undefined>[] = [{}];
+      let meta = emptyMeta;
+      let least = 0;
+      for (const [at, [kind, key]] of steps.entries()) {
+        if (kind === "show") {
+          cells.revisionApplied = meta.revision;
+        } else if (kind === "moment") {
+          await view.moment().close();
+        } else if (kind === "read") {
+          const { revision, value } = read(view, key);
+          expect(revision).to.be.within(Math.max(least, cells.revisionApplied), meta.revision);
+          expect(value).to.equal(byRevision[revision]?.[key]);
+          least = revision;
+        } else {
+          const value = kind === "put" ? String(at) : undefined;
+          ({ meta } = await apply(storage, meta, [value === undefined ? del(key) : put(key, value)]));
+          byRevision[meta.revision] = { ...byRevision.at(-1), [key]: value };
+        }
+      }
+    });
+    await fc.assert(property, { seed: 16, numRuns: 200 });
   });
 
   it("starts at the revision of its generation, which may be ahead of the board", async () => {
