@@ -3,6 +3,9 @@
  * Waiting for what threads and nodes come to by themselves.
  */
 
+/** Polling goes on under a fake clock. */
+const realSetTimeout = setTimeout;
+
 /** Asks every few milliseconds until there is an answer; throws, with what was waited for, when there is none in time. */
 export async function until<T>(
   what: string,
@@ -15,7 +18,7 @@ export async function until<T>(
     if (answer !== undefined) return answer;
     if (performance.now() > giveUpAt) throw new Error(`not within ${withinMs} ms: ${what}`);
     await new Promise((resolve) => {
-      setTimeout(resolve, 5);
+      realSetTimeout(resolve, 5);
     });
   }
 }
