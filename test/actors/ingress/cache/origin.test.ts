@@ -3,14 +3,19 @@
  * Cache groups over an HTTP origin, at one node.
  */
 
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
+import type { Socket } from "node:net";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
+import { fakeClocks } from "../../../support/fake-clock.ts";
+import { until, untilTrue } from "../../../support/until.ts";
 import { ask, problemOf } from "../support/client.ts";
 import { manualOptions } from "../support/manual-backend.ts";
 import type { PlayedServer } from "./played-server.ts";
 import { CacheCluster, type CacheNode } from "./support.ts";
 
 describe("http: a cache group over an origin", () => {
+  const fakeClock = fakeClocks();
   let cluster: CacheCluster;
   let node: CacheNode;
   let origin: PlayedServer;
@@ -82,11 +87,21 @@ describe("http: a cache group over an origin", () => {
 
   it("gives an origin that trickles no more time either", async () => {
     cluster.documents.put("g", { source, timeout: "200ms" });
-    origin.answer = (_, response) => {
-      const timer = setInterval(() => response.write("x"), 20);
-      response.on("close", () => clearInterval(timer));
-    };
-    expect(problemOf(await node.get("g/a")).code).to.equal("TIMEOUT");
+    const clock = fakeClock();
+    const held = origin.hold();
+    const sockets: Socket[] = [];
+    const onSocket = (message: unknown): void => void sockets.push((message as { readonly socket: Socket }).socket);
+    subscribe("net.client.socket", onSocket);
+    const reply = node.get("g/a");
+    const response = await until("a load", () => held[0]).finally(() => unsubscribe("net.client.socket", onSocket));
+    const toOrigin = sockets.find(({ localPort }) => localPort === response.socket?.remotePort);
+    for (let passedMs = 0; passedMs < 200; passedMs += 50) {
+      const bytesRead = toOrigin?.bytesRead;
+      response.write("x");
+      await untilTrue("a piece at the node", () => toOrigin?.bytesRead !== bytesRead);
+      clock.tick(50);
+    }
+    expect(problemOf(await reply).code).to.equal("TIMEOUT");
   });
 
   it("refuses an answer that is larger than a value may be, announced or not", async () => {

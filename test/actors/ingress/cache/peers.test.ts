@@ -3,18 +3,52 @@
  * Cache groups at several nodes: owners, copies, members that do not answer, and keys that all forget.
  */
 
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
+import type { ClientRequest } from "node:http";
 import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
+import { silenceMs } from "../../../../src/actors/ingress/cache/peers.ts";
 import { ownerOf } from "../../../../src/cache/owners.ts";
 import { NodeCallers } from "../../../../src/tls/node-callers.ts";
 import { makeAuthority, makeNodeCertificate } from "../../../support/certificates.ts";
+import { type FakeClock, fakeClocks } from "../../../support/fake-clock.ts";
+import { until, untilTrue } from "../../../support/until.ts";
 import { problemOf } from "../support/client.ts";
 import type { PlayedServer } from "./played-server.ts";
 import { CacheCluster, type CacheNode } from "./support.ts";
 
+/** Counts the signs of life that requests of this process hear, from when it is made. */
+class SignsOfLife implements Disposable {
+  #heard = 0;
+
+  constructor() {
+    subscribe("http.client.request.start", this.#onStart);
+  }
+
+  /** Moves the clock in steps. After each, it waits until a sign was heard. */
+  async pass(clock: FakeClock, ms: number): Promise<void> {
+    const stepMs = silenceMs / 2;
+    for (let passedMs = 0; passedMs < ms; passedMs += stepMs) {
+      const before = this.#heard;
+      clock.tick(stepMs);
+      await untilTrue(`a sign of life after ${passedMs + stepMs} ms`, () => this.#heard > before);
+    }
+  }
+
+  [Symbol.dispose](): void {
+    unsubscribe("http.client.request.start", this.#onStart);
+  }
+
+  readonly #onStart = (message: unknown): void => {
+    const { request } = message as { readonly request: ClientRequest };
+    request.on("information", () => this.#heard++);
+  };
+}
+
 describe("http: cache groups of several nodes", () => {
+  const fakeClock = fakeClocks();
   let cluster: CacheCluster;
   let first: CacheNode;
   let second: CacheNode;
@@ -29,6 +63,10 @@ describe("http: cache groups of several nodes", () => {
   });
 
   afterEach(() => cluster.close());
+
+  function keysOf(id: string): string[] {
+    return Array.from({ length: 100 }, (_, at) => `k${at}`).filter((key) => ownerOf(key, cluster.members)?.id === id);
+  }
 
   it("lets the owner load, and holds a key that is asked for again", async () => {
     const key = cluster.keyOf("n2");
@@ -49,8 +87,14 @@ describe("http: cache groups of several nodes", () => {
 
   it("waits for an owner whose source is slow, as long as it shows that it lives", async () => {
     const key = cluster.keyOf("n2");
-    origin.answer = (_, response) => void setTimeout(() => response.end("slow"), 1_300);
-    expect(await first.text(`g/${key}`)).to.equal("slow");
+    const clock = fakeClock();
+    using signs = new SignsOfLife();
+    const held = origin.hold();
+    const text = first.text(`g/${key}`);
+    await untilTrue("the owner's load", () => held.length === 1);
+    await signs.pass(clock, 3 * silenceMs);
+    held[0]?.end("slow");
+    expect(await text).to.equal("slow");
     expect(origin.asked).to.have.length(1);
     expect(await first.counts("g")).to.include({ loads: 0, peerErrors: 0 });
   });
@@ -72,15 +116,20 @@ describe("http: cache groups of several nodes", () => {
   });
 
   it("passes over an owner that is frozen, and asks it no more", async () => {
-    await cluster.addFrozen("n3");
+    const frozen = await cluster.addFrozen("n3");
     const key = cluster.keyOf("n3");
-    const startedAtMs = performance.now();
-    expect(await first.text(`g/${key}`)).to.equal(`value of /${key}`);
-    expect(performance.now() - startedAtMs).to.be.within(900, 2_000);
+    const clock = fakeClock();
+    const text = first.text(`g/${key}`);
+    await untilTrue("a request to the owner", () => frozen.asked.length === 1);
+    clock.tick(999);
+    expect(await first.counts("g")).to.include({ loads: 0, peerErrors: 0 });
+    clock.tick(1);
+    expect(await text).to.equal(`value of /${key}`);
     expect(await first.counts("g")).to.include({ loads: 1, peerErrors: 1 });
-    const laterMs = performance.now();
-    expect(await first.text(`g/${key}x`)).to.equal(`value of /${key}x`);
-    expect(performance.now() - laterMs).to.be.below(500);
+    // The clock stands still: a read that waited for the owner again would never end.
+    const other = keysOf("n3").find((each) => each !== key);
+    expect(await first.text(`g/${other}`)).to.equal(`value of /${other}`);
+    expect(frozen.asked.filter((path) => path !== "/livez")).to.deep.equal([`/_geecache/g/${key}`]);
   });
 
   it("passes over an owner that has ended, at once", async () => {
@@ -127,10 +176,20 @@ describe("http: cache groups of several nodes", () => {
 
   it("lets many slow loads wait for a connection, and does not take their owner for dead", async () => {
     const third = await cluster.addNode({ cacheOrigins: [origin.url], cacheConnectionsMax: 2 });
-    const keys = Array.from({ length: 100 }, (_, at) => `k${at}`);
-    const owned = keys.filter((key) => ownerOf(key, cluster.members)?.id === "n1").slice(0, 6);
-    origin.answer = (_, response) => void setTimeout(() => response.end("slow"), 300);
-    expect(await Promise.all(owned.map((key) => third.text(`g/${key}`)))).to.deep.equal(owned.map(() => "slow"));
+    const owned = keysOf("n1").slice(0, 6);
+    const clock = fakeClock();
+    using signs = new SignsOfLife();
+    const held = origin.hold();
+    const texts = Promise.all(owned.map((key) => third.text(`g/${key}`)));
+    await until("six reads", async () => ((await third.counts("g")).misses === 6 ? true : undefined));
+    // One connection is for members. The last read waits for it much longer than an owner may be silent.
+    for (let loads = 1; loads <= owned.length; loads++) {
+      await untilTrue(`${loads} loads`, () => held.length >= loads);
+      await signs.pass(clock, silenceMs / 2);
+      expect(held).to.have.length(loads);
+      held.at(-1)?.end("slow");
+    }
+    expect(await texts).to.deep.equal(owned.map(() => "slow"));
     expect(await third.counts("g")).to.include({ loads: 0, peerLoads: 6, peerErrors: 0 });
   });
 
