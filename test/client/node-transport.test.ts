@@ -13,7 +13,7 @@ import { StoreClient } from "../../src/client/store-client.ts";
 import { TransportError, type TransportRequest } from "../../src/client/transport.ts";
 import { untilTrue } from "../support/until.ts";
 import { type FakeNode, startFakeNode } from "./fake-node.ts";
-import { runProgram } from "./program.ts";
+import { startProgram } from "./program.ts";
 
 describe("the transport over node:http", () => {
   const open: { close(): unknown }[] = [];
@@ -79,12 +79,19 @@ describe("the transport over node:http", () => {
 describe("a program that ignores what a call was refused for", () => {
   it("goes on when the client is closed", async () => {
     const node = await startFakeNode(() => undefined);
-    const program = `client.put("visits", 5).catch(() => {});
+    const body = `client.put("visits", 5).catch(() => {});
       client.put("visits", "5").catch(() => {});
       client.get("visits").catch(() => {});
-      setTimeout(() => client.close(), 50);`;
-    expect(await runProgram(node.endpoint, program)).to.deep.equal({ code: 0, stdout: "", stderr: "" });
-    await node.close();
+      await once(process.stdin.resume(), "end");
+      client.close();`;
+    const program = startProgram(node.endpoint, body);
+    try {
+      await untilTrue("two requests under way", () => node.asked.length === 2);
+      program.child.stdin.end();
+      expect(await program.end).to.deep.equal({ code: 0, stdout: "", stderr: "" });
+    } finally {
+      await node.close();
+    }
   });
 });
 

@@ -7,10 +7,11 @@ import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { BalsaClient } from "../../src/client/balsa-client.ts";
 import { BalsaError } from "../../src/errors/balsa-error.ts";
+import { answersWhileItRuns, stillRuns } from "../support/still-runs.ts";
 import { untilTrue } from "../support/until.ts";
 import type { FakeNode } from "./fake-node.ts";
 import { FakeStore } from "./fake-store.ts";
-import { runProgram } from "./program.ts";
+import { runProgram, startProgram } from "./program.ts";
 
 let store: FakeStore;
 let node: FakeNode;
@@ -212,11 +213,14 @@ describe("a program with a lock", () => {
     ["onabort", "await new Promise((resolve) => { lock.lost.onabort = resolve; });"],
   ] as const) {
     it(`runs until the lock is lost that it waits for by ${how}`, async () => {
-      const program = `${take} ${wait} console.log(lock.lost.reason.code);`;
-      const end = await runProgram(node.endpoint, program, (text) => {
-        if (text.startsWith("balsa/")) setTimeout(() => store.deleteKey(text.trim()), 100);
-      });
-      expect(end).to.deep.equal({ code: 0, stdout: "balsa/lock/a/1\nLEASE_NOT_FOUND\n", stderr: "" });
+      const body = `${answersWhileItRuns} ${take} ${wait} console.log(lock.lost.reason.code);`;
+      const program = startProgram(node.endpoint, body);
+      const key = "balsa/lock/a/1";
+      // Until its watch has a connection, that keeps the program running.
+      await untilTrue("a lock that is watched", () => program.printed() !== "" && store.watched.includes(key));
+      expect(await stillRuns(program.child)).to.equal(true);
+      store.deleteKey(key);
+      expect(await program.end).to.deep.equal({ code: 0, stdout: `${key}\nruns\nLEASE_NOT_FOUND\n`, stderr: "" });
     });
   }
 

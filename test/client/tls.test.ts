@@ -6,13 +6,14 @@
 import { once } from "node:events";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { createServer as createSecureServer } from "node:https";
-import { type AddressInfo, createServer } from "node:net";
+import { type AddressInfo, createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, before, describe, it } from "mocha";
 import { BalsaClient, type BalsaError, type ClientOptions } from "../../src/client/index.ts";
 import { createAuthority, issueClient, issueNode, type KeyPair } from "../../src/tls/authority.ts";
+import { fakeClocks } from "../support/fake-clock.ts";
 import { expiredPair } from "./expired-pair.ts";
 import { answerJson, type FakeNode, type Respond, startFakeNode } from "./fake-node.ts";
 
@@ -22,6 +23,7 @@ const answerValue: Respond = (_, response) => {
 };
 
 describe("a client of nodes with TLS", () => {
+  const fakeClock = fakeClocks();
   const none: KeyPair = { certificate: "", key: "" };
   let [authority, other, node] = [none, none, none];
   const open: { close(): unknown }[] = [];
@@ -124,14 +126,18 @@ describe("a client of nodes with TLS", () => {
   it("gives a handshake more time than a machine that does not answer", async () => {
     const tls = { cert: node.certificate, key: node.key };
     const secure = createSecureServer(tls, (_, response) => answerValue({} as never, response));
-    const busy = createServer((socket) => setTimeout(() => secure.emit("connection", socket), 1_200)).listen(
-      0,
-      "127.0.0.1",
-    );
+    const busy = createServer().listen(0, "127.0.0.1");
     open.push(busy);
     await once(busy, "listening");
     const { port } = busy.address() as AddressInfo;
-    expect(await clientOf(`https://127.0.0.1:${port}`).getText("a")).to.equal("value");
+    const clock = fakeClock();
+    const text = clientOf(`https://127.0.0.1:${port}`).getText("a");
+    const [socket] = (await once(busy, "connection")) as [Socket];
+    // The first bytes of the handshake show that the client knows of its connection.
+    await once(socket, "readable");
+    clock.tick(4_000);
+    secure.emit("connection", socket);
+    expect(await text).to.equal("value");
   });
 
   it("shows its token to its endpoints alone", async () => {

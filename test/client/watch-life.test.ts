@@ -3,22 +3,47 @@
  * When a watch begins and ends, what waits in it, and whether it keeps a program running.
  */
 
-import type { ServerResponse } from "node:http";
+import type { IncomingMessage, ServerResponse } from "node:http";
 import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
 import { BalsaClient } from "../../src/client/balsa-client.ts";
+import { NodeTransport } from "../../src/client/node-transport.ts";
+import type { TransportAnswer, TransportRequest } from "../../src/client/transport.ts";
 import { BalsaError } from "../../src/errors/balsa-error.ts";
-import { untilTrue } from "../support/until.ts";
+import { fakeClocks } from "../support/fake-clock.ts";
+import { answersWhileItRuns, stillRuns } from "../support/still-runs.ts";
+import { until, untilTrue } from "../support/until.ts";
 import { type FakeNode, problem, type Respond, startFakeNode, unusedEndpoint } from "./fake-node.ts";
-import { runProgram } from "./program.ts";
+import { runProgram, startProgram } from "./program.ts";
 
 const open: { close(): unknown }[] = [];
 
-async function start(respond: Respond): Promise<{ readonly node: FakeNode; readonly client: BalsaClient }> {
+/** Shows what the client has sent, and how far it has read. */
+class SeenTransport extends NodeTransport {
+  readonly methods: string[] = [];
+  /** Of the last answer. */
+  body: IncomingMessage | undefined;
+
+  override async request(asked: TransportRequest): Promise<TransportAnswer> {
+    this.methods.push(asked.method);
+    const answer = await super.request(asked);
+    this.body = answer.chunks as IncomingMessage;
+    return answer;
+  }
+}
+
+interface Started {
+  readonly node: FakeNode;
+  readonly client: BalsaClient;
+  readonly transport: SeenTransport;
+}
+
+async function start(respond: Respond): Promise<Started> {
   const node = await startFakeNode(respond);
-  const client = new BalsaClient({ endpoints: [node.endpoint], timeoutMs: 2_000 });
+  const transport = new SeenTransport();
+  const client = new BalsaClient({ endpoints: [node.endpoint], timeoutMs: 2_000 }, transport);
   open.push(client, node);
-  return { node, client };
+  return { node, client, transport };
 }
 
 function begin(response: ServerResponse, revision = 5): ServerResponse {
@@ -37,6 +62,8 @@ afterEach(async () => {
 });
 
 describe("a watch", () => {
+  const fakeClock = fakeClocks();
+
   it("begins when it is called, and says after which revision", async () => {
     const { node, client } = await start((_, response) => begin(response).write(put(6)));
     const changes = client.watch({ prefix: "p/" });
@@ -47,19 +74,24 @@ describe("a watch", () => {
 
   it("misses no write that its client makes right after the call", async () => {
     let watching: ServerResponse | undefined;
-    const { node, client } = await start((asked, response) => {
+    const { node, client, transport } = await start((asked, response) => {
       if (asked.method === "PUT") {
         response.writeHead(204, { etag: '"6"', "balsa-revision": "6" }).end();
         watching?.write(put(6));
       } else {
-        // A node that takes its time.
-        setTimeout(() => {
-          watching = begin(response);
-        }, 50);
+        watching = response;
       }
     });
+    const clock = fakeClock();
     const changes = client.watch({ prefix: "p/" });
-    await client.put("p/a", "v");
+    const written = client.put("p/a", "v");
+    const held = await until("the request of the watch", () => watching);
+    // A node that takes its time.
+    clock.tick(900);
+    await new Promise(setImmediate);
+    expect(transport.methods).to.deep.equal(["GET"]);
+    begin(held);
+    await written;
     expect((await changes.next()).value).to.include({ revision: 6 });
     expect(node.asked.map(({ method }) => method)).to.deep.equal(["GET", "PUT"]);
   });
@@ -144,7 +176,7 @@ describe("a watch", () => {
   it("takes in no more than a part while nobody reads it, and loses nothing", async () => {
     const count = 2_000;
     let written = 0;
-    const { client } = await start((_, response) => {
+    const { client, transport } = await start((_, response) => {
       begin(response);
       const write = (): void => {
         while (written < count) {
@@ -156,11 +188,10 @@ describe("a watch", () => {
     });
     const changes = client.watch({ prefix: "p/" });
     await changes.started;
-    // The node's side stands still once nothing is taken any more.
-    for (let before = -1; before !== written; ) {
-      before = written;
-      await new Promise((resolve) => setTimeout(resolve, 100));
-    }
+    // Between two rounds of the event loop, a client that still reads has taken all that came.
+    await new Promise(setImmediate);
+    await untilTrue("a connection that is not read", () => transport.body?.socket.isPaused() === true);
+    expect(transport.body?.socket.bytesRead).to.be.within(4 * 1024 * 1024, 5 * 1024 * 1024);
     expect(written).to.be.below(count);
     for (let revision = 6; revision <= 5 + count; revision++) {
       expect((await changes.next()).value).to.include({ revision });
@@ -190,11 +221,17 @@ describe("a program with a watch", () => {
   });
 
   it("runs as long as somebody waits for a change", async () => {
+    let watching: ServerResponse | undefined;
     const { node } = await start((_, response) => {
-      begin(response);
-      setTimeout(() => response.write(put(6)), 300);
+      watching = begin(response);
+      watching.write(put(6));
     });
-    const program = "for await (const { revision } of client.watch({ key: 'a' })) { console.log(revision); break; }";
-    expect(await runProgram(node.endpoint, program)).to.deep.equal({ code: 0, stdout: "6\n", stderr: "" });
+    const body = `${answersWhileItRuns}
+      for await (const { revision } of client.watch({ key: 'a' })) { console.log(revision); if (revision === 7) break; }`;
+    const program = startProgram(node.endpoint, body);
+    await untilTrue("the first change", () => program.printed() !== "");
+    expect(await stillRuns(program.child)).to.equal(true);
+    watching?.write(put(7));
+    expect(await program.end).to.deep.equal({ code: 0, stdout: "6\nruns\n7\n", stderr: "" });
   });
 });
