@@ -1,21 +1,34 @@
+import { once } from "node:events";
 import { cp, mkdir, mkdtemp, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
-import { outcomeOf, programOf } from "./support/program.ts";
+import { answersWhileItRuns, stillRuns } from "../support/still-runs.ts";
+import { endOf, outcomeOf, programOf, startProcess } from "./support/program.ts";
 
 const root = fileURLToPath(new URL("../../../", import.meta.url));
 const examples = join(root, "docs/examples/testing");
+const polling = new URL("../support/until.js", import.meta.url).href;
 
 describe("the process of a node", () => {
   for (const start of ["startNode()", "startCluster({ nodes: 1 })"]) {
     it(`lives as long as the node: ${start}`, async () => {
-      const program = `await ${start};
-        process.on("beforeExit", () => console.log("nothing keeps it alive"));
-        setTimeout(() => { console.log("lives"); process.exit(0); }, 500).unref();`;
-      expect(await outcomeOf(programOf(program))).to.deep.equal({ code: 0, output: "lives\n" });
+      // Timers and requests of the start keep the process alive for a while. Only the threads count.
+      const program = `const started = await ${start};
+        const { untilTrue } = await import(${JSON.stringify(polling)});
+        const isIdle = () => process.getActiveResourcesInfo().every((kind) => ["MessagePort", "PipeWrap"].includes(kind));
+        await untilTrue("the end of the start", isIdle);
+        ${answersWhileItRuns}
+        process.stdin.on("end", () => started.close());
+        console.log("started");`;
+      const child = startProcess(programOf(program));
+      const end = endOf(child);
+      await Promise.race([once(child.stdout, "data"), end]);
+      const runs = await stillRuns(child);
+      child.stdin.end();
+      expect({ runs, ...(await end) }).to.deep.equal({ runs: true, code: 0, output: "started\nruns\n" });
     }).timeout(60_000);
   }
 });

@@ -3,7 +3,7 @@
  * A program of a few lines that uses the library, in a process of its own.
  */
 
-import { spawn } from "node:child_process";
+import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { once } from "node:events";
 
 const endMsMax = 60_000;
@@ -14,13 +14,26 @@ export function programOf(lines: string): readonly string[] {
   return ["--input-type=module", "--eval", `import { startCluster, startNode } from "${library}"; ${lines}`];
 }
 
-/** Resolves when the process has ended; `output` is all that it said. `code` is null if it did not end by itself. */
-export async function outcomeOf(args: readonly string[]): Promise<{ readonly code: unknown; readonly output: string }> {
-  const child = spawn(process.execPath, args, {
-    stdio: ["ignore", "pipe", "pipe"],
-    timeout: endMsMax,
-    killSignal: "SIGKILL",
-  });
+export interface Outcome {
+  /** Null if the process did not end by itself. */
+  readonly code: unknown;
+  /** All that it said. */
+  readonly output: string;
+}
+
+/** Resolves when the process has ended. */
+export async function outcomeOf(args: readonly string[]): Promise<Outcome> {
+  const child = startProcess(args);
+  child.stdin.end();
+  return await endOf(child);
+}
+
+export function startProcess(args: readonly string[]): ChildProcessWithoutNullStreams {
+  return spawn(process.execPath, args, { timeout: endMsMax, killSignal: "SIGKILL" });
+}
+
+/** Call it as soon as the process is started. */
+export async function endOf(child: ChildProcessWithoutNullStreams): Promise<Outcome> {
   let output = "";
   for (const stream of [child.stdout, child.stderr]) {
     stream.on("data", (chunk: Buffer) => {
