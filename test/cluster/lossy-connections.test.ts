@@ -21,9 +21,12 @@ import { FakeNode } from "../actors/ingress/support/fake-node.ts";
 
 const writesAtOnce = 100;
 const rounds = 4;
-const lateMsMax = 100;
 const answerBytesMax = 10_000;
 const elevenMinutes = 11 * 60 * 1000;
+
+/** When a late request arrives: at once, with the next attempt of its write, after that attempt, or when all writes have ended. */
+const moments = ["now", "withNext", "afterNext", "last"] as const;
+type Moment = (typeof moments)[number];
 
 /** Loses requests and answers, and delivers some requests late or twice. */
 class LossyTransport implements Transport {
@@ -32,6 +35,7 @@ class LossyTransport implements Transport {
   lostInSession = 0;
   readonly #inner = new NodeTransport();
   readonly #random: Random;
+  readonly #held = new Set<{ readonly asked: TransportRequest; readonly moment: Moment }>();
   #late: Promise<unknown>[] = [];
 
   constructor(seed: number) {
@@ -47,7 +51,9 @@ class LossyTransport implements Transport {
       this.#deliverLate(asked);
       throw new TransportError("it was held up", true);
     }
+    this.#release("withNext", asked.path);
     const answer = await this.#inner.request(asked);
+    this.#release("afterNext", asked.path);
     if (fate === 2 && answer.status < 300) this.#deliverLate(asked);
     if (fate !== 3) return answer;
     await answer.whole(answerBytesMax);
@@ -59,16 +65,30 @@ class LossyTransport implements Transport {
     this.#inner.close();
   }
 
-  /** Resolves when nothing is on its way any more. */
+  /** Delivers what is still held, and resolves when nothing is on its way any more. */
   async settle(): Promise<void> {
+    for (const { asked } of this.#held) this.#deliver(asked);
+    this.#held.clear();
     await Promise.all(this.#late);
     this.#late = [];
   }
 
   #deliverLate(asked: TransportRequest): void {
-    const delayMs = this.#random.below(lateMsMax);
+    const moment = moments[this.#random.below(moments.length)] ?? "now";
+    if (moment === "now") this.#deliver(asked);
+    else this.#held.add({ asked, moment });
+  }
+
+  #release(moment: Moment, path: string): void {
+    for (const held of this.#held) {
+      if (held.moment !== moment || held.asked.path !== path) continue;
+      this.#held.delete(held);
+      this.#deliver(held.asked);
+    }
+  }
+
+  #deliver(asked: TransportRequest): void {
     const deliver = async (): Promise<void> => {
-      await new Promise((resolve) => void setTimeout(resolve, delayMs));
       const answer = await this.#inner.request({ ...asked, ending: new Ending() });
       await answer.whole(answerBytesMax);
     };
