@@ -36,13 +36,8 @@ export function scansOf(operation: Operation): readonly Scan[] {
   }
 }
 
-/** Operations that need no rows in order and change few keys. */
-export type SmallOperation = Extract<
-  Operation,
-  { kind: "put" | "delete" | "leaseGrant" | "leaseKeepAlive" | "sessionOpen" | "setting" | "compact" }
->;
-
-const small: { readonly [Kind in Operation["kind"]]: Kind extends SmallOperation["kind"] ? true : false } = {
+/** Whether an operation needs no rows in order and changes few keys. */
+const small = {
   put: true,
   putAll: false,
   delete: true,
@@ -56,7 +51,11 @@ const small: { readonly [Kind in Operation["kind"]]: Kind extends SmallOperation
   sessionOpen: true,
   setting: true,
   compact: true,
-};
+} as const;
+
+type SmallKind = { [Kind in Operation["kind"]]: (typeof small)[Kind] extends true ? Kind : never }[Operation["kind"]];
+
+export type SmallOperation = Extract<Operation, { kind: SmallKind }>;
 
 export function isSmall(operation: Operation): operation is SmallOperation {
   return small[operation.kind];
@@ -69,11 +68,15 @@ export function executeSmall(execution: Execution, operation: SmallOperation): E
     case "delete":
       return executeDelete(execution, operation);
     case "leaseGrant":
+      return grantLease(execution, operation.ttlMs);
     case "leaseKeepAlive":
+      return keepLeases(execution, operation.leaseIds);
     case "sessionOpen":
+      return { result: execution.writeSessions.open(operation.sessionId, execution.time), changed: false };
     case "setting":
+      return { result: execution.settings.change(operation, execution.index), changed: false };
     case "compact":
-      return executeAtOnce(execution, operation);
+      return { result: compact(execution, operation.revision), changed: false };
   }
 }
 
@@ -145,32 +148,19 @@ function executeDelete(execution: Execution, operation: Extract<Operation, { kin
   return { result: { kind: "deleted", deleted: 1 }, changed: true };
 }
 
-function executeAtOnce(
-  execution: Execution,
-  operation: Extract<Operation, { kind: "leaseGrant" | "leaseKeepAlive" | "sessionOpen" | "setting" | "compact" }>,
-): ExecutionOutcome {
-  const { batch, time } = execution;
-  switch (operation.kind) {
-    case "leaseGrant": {
-      const leaseId = firstLeaseId(execution);
-      batch.leases.grant(leaseId, operation.ttlMs, time, false);
-      return { result: { kind: "leaseGranted", leaseId, ttlMs: operation.ttlMs }, changed: false };
-    }
-    case "leaseKeepAlive": {
-      const leases = operation.leaseIds.map((leaseId) => {
-        const lease = batch.leases.get(leaseId);
-        if (lease !== undefined) batch.leases.renew(leaseId, lease, time);
-        return { leaseId, ttlMs: lease?.ttlMs ?? 0 };
-      });
-      return { result: { kind: "leasesKept", leases }, changed: false };
-    }
-    case "sessionOpen":
-      return { result: execution.writeSessions.open(operation.sessionId, time), changed: false };
-    case "setting":
-      return { result: execution.settings.change(operation, execution.index), changed: false };
-    case "compact":
-      return { result: compact(execution, operation.revision), changed: false };
-  }
+function grantLease(execution: Execution, ttlMs: number): ExecutionOutcome {
+  const leaseId = firstLeaseId(execution);
+  execution.batch.leases.grant(leaseId, ttlMs, execution.time, false);
+  return { result: { kind: "leaseGranted", leaseId, ttlMs }, changed: false };
+}
+
+function keepLeases({ batch, time }: Execution, leaseIds: readonly number[]): ExecutionOutcome {
+  const leases = leaseIds.map((leaseId) => {
+    const lease = batch.leases.get(leaseId);
+    if (lease !== undefined) batch.leases.renew(leaseId, lease, time);
+    return { leaseId, ttlMs: lease?.ttlMs ?? 0 };
+  });
+  return { result: { kind: "leasesKept", leases }, changed: false };
 }
 
 function compact(execution: Execution, compactedRevision: number): Result {
