@@ -4,6 +4,7 @@
  * new cluster raises the level within its first moments, so they wait a little before they are refused.
  */
 
+import { operationLevels } from "../../codec/level.ts";
 import { assert } from "../../errors/assert.ts";
 import { type HeldRequest, HeldRequests } from "./held-requests.ts";
 import type { Parts } from "./parts.ts";
@@ -13,6 +14,9 @@ import type { Ticket } from "./ticket.ts";
 import { levelRefusal } from "./writes/level.ts";
 
 const patienceMs = 2_000;
+
+/** Operations of this level and of later ones wait. Those of earlier levels are refused at once. */
+const patientLevel = operationLevels.setting;
 
 type Write = Extract<IngressRequest, { readonly kind: "write" }>;
 
@@ -32,7 +36,7 @@ export class LevelWaits {
   /** False when the request need not wait. */
   take(ticket: Ticket, request: IngressRequest, deadlineMs: number): boolean {
     if (request.kind !== "write") return false;
-    if (request.operation.kind !== "setting" && request.principal === undefined) return false;
+    if (operationLevels[request.operation.kind] < patientLevel && request.principal === undefined) return false;
     if (this.#refusalOf(request) === null) return false;
     this.#held.add(ticket, request, deadlineMs, patienceMs);
     return true;
