@@ -5,7 +5,7 @@
  * No threads, disk or clock: rows are read through `RowReader`, all else is an effect that an input answers.
  */
 
-import { assert } from "../../errors/assert.ts";
+import { assert, unreachable } from "../../errors/assert.ts";
 import { levelOf } from "../../raft/members/configuration.ts";
 import type { RaftToStore } from "../protocol/raft-store.ts";
 import { beginBatch, onRested, onRowsRead, onWritten } from "./batch.ts";
@@ -57,6 +57,8 @@ function onInput(state: StoreState, input: StoreInput): void {
       return;
     case "built":
       return onBuilt(state, input.generation);
+    default:
+      return unreachable(input);
   }
 }
 
@@ -94,6 +96,8 @@ function onRaftMessage(state: StoreState, message: RaftToStore): void {
       assert(state.installation === null, "raft installs one snapshot at a time");
       state.installation = { kind: "asked", snapshot: message.snapshot };
       return;
+    default:
+      return unreachable(message);
   }
 }
 

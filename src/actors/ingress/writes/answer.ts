@@ -3,6 +3,7 @@
  * Answers to writes of keys: what they did, or why they did nothing.
  */
 
+import { unreachable } from "../../../errors/assert.ts";
 import type { Result } from "../../../kv/result.ts";
 import type { Exchange } from "../http/exchange.ts";
 import { answerRefusal } from "../http/refusal.ts";
@@ -10,22 +11,42 @@ import type { Outcome } from "../request.ts";
 
 export function answerWrite(exchange: Exchange, revision: number, result: Result): void {
   const headers = ["Balsa-Revision", String(revision)];
-  if (result.kind === "put") {
-    headers.push("ETag", `"${result.modRevision}"`);
-    if (result.leaseId !== undefined) headers.push("Balsa-Lease", String(result.leaseId));
-    exchange.send(204, headers, "");
-  } else if (result.kind === "deleted") {
-    headers.push("Balsa-Deleted", String(result.deleted));
-    exchange.send(204, headers, "");
-  } else if (result.kind === "putAll") {
-    exchange.json(200, { revision }, headers);
-  } else if (result.kind === "compacted") {
-    exchange.json(200, { compactedRevision: result.compactedRevision }, headers);
-  } else if (result.kind === "txn") {
-    // Sent again under an Idempotency-Key: where the key stood was too long to be remembered.
-    exchange.refuse("PRECONDITION_FAILED", "the key stood at none of these revisions", headers);
-  } else {
-    answerRefusal(exchange, result, headers);
+  switch (result.kind) {
+    case "put":
+      headers.push("ETag", `"${result.modRevision}"`);
+      if (result.leaseId !== undefined) headers.push("Balsa-Lease", String(result.leaseId));
+      return exchange.send(204, headers, "");
+    case "deleted":
+      headers.push("Balsa-Deleted", String(result.deleted));
+      return exchange.send(204, headers, "");
+    case "putAll":
+      return exchange.json(200, { revision }, headers);
+    case "compacted":
+      return exchange.json(200, { compactedRevision: result.compactedRevision }, headers);
+    case "txn":
+      // Sent again under an Idempotency-Key: where the key stood was too long to be remembered.
+      return exchange.refuse("PRECONDITION_FAILED", "the key stood at none of these revisions", headers);
+    case "conditionFailed":
+    case "leaseNotFound":
+    case "leaseFull":
+    case "alreadyCompacted":
+    case "wrongRevision":
+    case "keyChangedTwice":
+    case "tooLarge":
+    case "idempotencyMismatch":
+    case "sessionsFull":
+    case "sessionForgotten":
+    case "settingRefused":
+    case "tokenRevoked":
+    case "forbidden":
+    case "leaseGranted":
+    case "leasesKept":
+    case "leaseEnded":
+    case "sessionOpened":
+    case "settingChanged":
+      return answerRefusal(exchange, result, headers);
+    default:
+      return unreachable(result);
   }
 }
 
