@@ -8,7 +8,10 @@ import type { Right } from "./access/access.ts";
 import type { Exchange } from "./http/exchange.ts";
 import type { Subjects } from "./subjects.ts";
 
-type Method = "GET" | "PUT" | "POST" | "PATCH" | "DELETE";
+/** In the order in which `knownMethods` names them. */
+const routeMethods = ["GET", "PUT", "DELETE", "POST", "PATCH"] as const;
+
+type Method = (typeof routeMethods)[number];
 
 /** Where a request was sent. */
 export interface Target {
@@ -198,19 +201,16 @@ const subtrees: Subtree[] = [];
 const patterns: Pattern[] = [];
 for (const [path, { methods, observes = false }] of Object.entries(table)) {
   const endpoints = new Map(
-    Object.entries(methods).flatMap(([method, endpoint]): [string, Endpoint][] =>
-      method === "GET"
-        ? [
-            [method, endpoint],
-            ["HEAD", endpoint],
-          ]
-        : [[method, endpoint]],
-    ),
+    Object.entries(methods).flatMap(([method, endpoint]) => withHead(method).map((each) => [each, endpoint] as const)),
   );
   const route: Route = { endpoints, observes };
   if (path.includes(":id")) patterns.push({ form: new RegExp(`^${path.replace(":id", "([^/]+)")}$`), route });
   else if (path.endsWith("/*")) addSubtree(path.slice(0, -2), route);
   else byPath.set(path, route);
+}
+
+function withHead(method: string): readonly string[] {
+  return method === "GET" ? [method, "HEAD"] : [method];
 }
 
 /** Its root belongs to it, unless that has an entry of its own. */
@@ -220,7 +220,7 @@ function addSubtree(root: string, route: Route): void {
 }
 
 /** What any path takes, for a request whose path was not read. */
-export const knownMethods = "GET, HEAD, PUT, DELETE, POST, PATCH";
+export const knownMethods: string = routeMethods.flatMap(withHead).join(", ");
 
 export interface Found {
   readonly route: Route;
