@@ -58,7 +58,10 @@ export interface Member {
   readonly raftAddr: string;
   /** Names its data directory: a wiped disk has another one. Empty when not known yet. */
   readonly incarnation: string;
-  /** What it is to become: a learner meant as `voter` is promoted once it has caught up. */
+  /**
+   * What it is to become: a learner meant as `voter` is promoted once it has caught up. Members are stored and sent as maps, so
+   * the name of this field is part of those formats.
+   */
   readonly standing: "voter" | "learner";
 }
 

@@ -18,7 +18,7 @@ function put(key: string, value: string): IngressRequest {
 
 function joining(id: string): IngressRequest {
   const addresses = { httpAddr: `127.0.0.1:80${id.slice(1)}`, raftAddr: `127.0.0.1:90${id.slice(1)}` };
-  const member = { nodeId: id, incarnation: `incarnation-of-${id}`, standing: "voter", ...addresses } as const;
+  const member = { nodeId: id, incarnation: `incarnation-of-${id}`, joinsAs: "voter", ...addresses } as const;
   return { kind: "changeMembers", change: { kind: "join", member }, reachMsMax: 60_000 };
 }
 

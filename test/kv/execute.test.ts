@@ -23,7 +23,7 @@ function results(rows: Rows, ...operations: Operation[]): unknown[] {
 }
 
 /** All but what counts entries and batches. */
-function standing(rows: Rows): unknown {
+function contentsOf(rows: Rows): unknown {
   const { appliedIndex, batch, ...rest } = rows.meta;
   expect(appliedIndex).to.be.at.least(batch);
   return rest;
@@ -78,10 +78,10 @@ describe("a command beyond its bounds changes nothing", () => {
     it(what, () => {
       const rows = new Rows({ ...machineLimits, ...limits });
       rows.apply([putAll({ a: "aaaa", b: "bbbb", c: "cccc" })]);
-      const before = standing(rows);
+      const before = contentsOf(rows);
       const [current, history] = [rows.currentByWords(), rows.historyRows().length];
       expect(results(rows, operation)).to.deep.equal([refusal]);
-      expect(standing(rows)).to.deep.equal(before);
+      expect(contentsOf(rows)).to.deep.equal(before);
       expect(rows.currentByWords()).to.deep.equal(current);
       expect(rows.historyRows().length).to.equal(history);
     });

@@ -288,11 +288,11 @@ export class Nemesis {
     const outside = [...machines.values()].filter(({ nodeId }) => !Object.hasOwn(members, nodeId));
     const joins = random.chance(0.5) || Object.keys(members).length < 2;
     const id = joins ? (outside[0]?.id ?? `n${machines.size + 1}`) : random.pick(Object.keys(members));
-    const standing = random.chance(0.8) ? "voter" : "learner";
+    const joinsAs = random.chance(0.8) ? "voter" : "learner";
     if (process === null || (joins && outside.length === 0 && machines.size >= machinesMax)) return;
     this.#world.fault("churn", `${joins ? "+" : "-"}${id}`, "", [], () => {
       if (!joins) return this.#change(process, { kind: "remove", nodeId: id });
-      this.#join(process, machines.get(id) ?? this.#cluster.addMachine(id, false), standing);
+      this.#join(process, machines.get(id) ?? this.#cluster.addMachine(id, false), joinsAs);
     });
   }
 
@@ -337,9 +337,9 @@ export class Nemesis {
     this.#cutLeader(random);
   }
 
-  #join(process: SimulatedProcess, machine: Machine, standing: "voter" | "learner"): void {
+  #join(process: SimulatedProcess, machine: Machine, joinsAs: "voter" | "learner"): void {
     this.#cluster.start(machine);
-    this.#change(process, { kind: "join", member: { ...memberOf(machine.id), nodeId: machine.nodeId, standing } });
+    this.#change(process, { kind: "join", member: { ...memberOf(machine.id), nodeId: machine.nodeId, joinsAs } });
   }
 
   /** Asks for what is joint, and is to be left by hand, to be left. */

@@ -37,7 +37,7 @@ export function refill(cluster: Cluster, requests: Requests, lost: Machine): voi
     cluster.start(next);
     ask(
       isOpen
-        ? { kind: "join", member: { ...memberOf(next.id), nodeId, standing: "voter" } }
+        ? { kind: "join", member: { ...memberOf(next.id), nodeId, joinsAs: "voter" } }
         : { kind: "remove", nodeId },
     );
     world.schedule.after(pollUs, goOn);

@@ -305,14 +305,14 @@ class Simulation {
     const limit = this.#schedule.now + withinUs;
     while (!condition()) {
       this.#world.check(this.#schedule.now < limit, "Liveness after healing", () => {
-        return `${withinUs / 1e6} s and not: ${what}; ${this.#standing()}`;
+        return `${withinUs / 1e6} s and not: ${what}; ${this.#summary()}`;
       });
       await this.#runTo(this.#schedule.now + stepUs);
     }
   }
 
   /** What everybody is at, for the reader of a violation. */
-  #standing(): string {
+  #summary(): string {
     const nodes = this.#cluster.processes.map(({ id, raft: { core }, store }) => {
       if (core === null) return `${id} not begun`;
       const { voters, votersOutgoing } = core.configuration;

@@ -16,7 +16,7 @@ export interface JoiningMember {
   readonly raftAddr: string;
   /** Empty when the request does not say. */
   readonly incarnation: string;
-  readonly standing: "voter" | "learner";
+  readonly joinsAs: "voter" | "learner";
 }
 
 /** What an operator, or a node itself, wants of the members. */

@@ -37,12 +37,12 @@ export async function serve(flags: Flags): Promise<never> {
   const nodeToken = tokenOf(flags, settings);
   const options = { ...nodeOptionsOf(settings, printer.print), ...(nodeToken === undefined ? {} : { nodeToken }) };
   let started: BalsaNode | null = null;
-  const standing = (): LogLine["fields"] => (started === null ? {} : standingFields(started.standing));
-  process.on("SIGUSR2", () => printer.toggleDebug(standing()));
+  const nodeFields = (): LogLine["fields"] => (started === null ? {} : standingFields(started.standing));
+  process.on("SIGUSR2", () => printer.toggleDebug(nodeFields()));
   // The node's code is loaded while the directory and the ports are looked at.
   const module = import("../../cluster/start-node.ts");
   module.catch(() => undefined);
-  const say = sayingOf(options, standing);
+  const say = sayingOf(options, nodeFields);
   // Loaded now: a disk that hangs later gives no code.
   const ends = import("../../cluster/end-process.ts");
   const end: End = async (code, withinMs = threadsMsMax) => (await ends).endProcess(code, withinMs);
@@ -102,8 +102,9 @@ async function start(
 /** Writes a line of this process itself, not of an actor. */
 type Say = (level: LogLevel, message: string, fields?: LogLine["fields"]) => void;
 
-function sayingOf({ log }: NodeOptions, standing: () => LogLine["fields"]): Say {
-  return (level, message, fields = {}) => log({ level, actor: "main", message, fields: { ...standing(), ...fields } });
+function sayingOf({ log }: NodeOptions, nodeFields: () => LogLine["fields"]): Say {
+  return (level, message, fields = {}) =>
+    log({ level, actor: "main", message, fields: { ...nodeFields(), ...fields } });
 }
 
 /** What a reader of the log needs first, and for whoever wants to know, where each setting stands. */

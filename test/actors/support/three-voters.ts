@@ -29,7 +29,7 @@ export function joining(id: string, directory = ""): IngressRequest {
     kind: "changeMembers",
     change: {
       kind: "join",
-      member: { nodeId: id, httpAddr, raftAddr, incarnation: incarnationOf(id + directory), standing: "voter" },
+      member: { nodeId: id, httpAddr, raftAddr, incarnation: incarnationOf(id + directory), joinsAs: "voter" },
     },
     reachMsMax: 60_000,
   };

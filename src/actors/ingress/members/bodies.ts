@@ -14,12 +14,12 @@ import type { JoiningMember, MemberChange } from "../request.ts";
 export function parseJoin(body: Uint8Array): JoiningMember {
   const fields = parseFields(body, ["id", "httpAddr", "raftAddr", "incarnation", "role"]);
   const incarnation = incarnationIn(fields);
-  const standing = fields.get("role") ?? "voter";
-  if (standing !== "voter" && standing !== "learner") throw bad("role takes voter or learner");
+  const joinsAs = fields.get("role") ?? "voter";
+  if (joinsAs !== "voter" && joinsAs !== "learner") throw bad("role takes voter or learner");
   const nodeId = memberId(fields, "id");
   const [httpAddr, raftAddr] = [address(fields, "httpAddr"), address(fields, "raftAddr")];
   if (httpAddr === raftAddr) throw bad("httpAddr and raftAddr are the same address");
-  return { nodeId, httpAddr, raftAddr, incarnation, standing };
+  return { nodeId, httpAddr, raftAddr, incarnation, joinsAs };
 }
 
 /** The body of `PATCH /cluster/members/<id>`: what is to change. */

@@ -63,7 +63,7 @@ function judgeJoin(joining: JoiningMember, circumstances: Circumstances): Verdic
     httpAddr: joining.httpAddr,
     raftAddr: joining.raftAddr,
     incarnation: joining.incarnation === "" ? (present?.incarnation ?? "") : joining.incarnation,
-    standing: joining.standing,
+    standing: joining.joinsAs,
   };
   if (present === null) {
     return Object.keys(configuration.members).length < membersMax
@@ -78,11 +78,11 @@ function judgeJoin(joining: JoiningMember, circumstances: Circumstances): Verdic
     );
   }
   const votes = configuration.voters.includes(nodeId);
-  if (votes && joining.standing === "learner") return exists(`${nodeId} is a voter already`);
+  if (votes && joining.joinsAs === "learner") return exists(`${nodeId} is a voter already`);
   if (present.standing !== wanted.standing || present.incarnation !== wanted.incarnation) {
     return { kind: "propose", step: { kind: "update", nodeId, member: wanted } };
   }
-  return votes || joining.standing === "learner" ? done(circumstances, nodeId) : awaitPromotion(nodeId, circumstances);
+  return votes || joining.joinsAs === "learner" ? done(circumstances, nodeId) : awaitPromotion(nodeId, circumstances);
 }
 
 function judgePromote(nodeId: string, circumstances: Circumstances): Verdict {

@@ -14,7 +14,7 @@ const joining: JoiningMember = {
   httpAddr: "h:8094",
   raftAddr: "h:9094",
   incarnation: "i4",
-  standing: "voter",
+  joinsAs: "voter",
 };
 const n1: Member = { httpAddr: "h:8091", raftAddr: "h:9091", incarnation: "i1", standing: "voter" };
 const n4: Member = { httpAddr: "h:8094", raftAddr: "h:9094", incarnation: "i4", standing: "voter" };
