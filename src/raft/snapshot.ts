@@ -92,6 +92,7 @@ export function onSnapshotSent(state: RaftState, to: NodeId, delivered: boolean)
   const progress = progressOfMember(state, to);
   if (progress === undefined || progress.kind !== "snapshot") return;
   if (delivered) {
+    note(state, `probes the log of ${to}: the snapshot has arrived`);
     becomeInstalling(progress);
   } else {
     note(state, `probes the log of ${to}: the snapshot has not arrived`);

@@ -135,7 +135,7 @@ function receive(state: RaftState, message: Message, { incarnation }: Server): v
     case "requestVoteResponse":
       return onRequestVoteResponse(state, message);
     case "timeoutNowRequest":
-      return onTimeoutNowRequest(state);
+      return onTimeoutNowRequest(state, message);
     case "transferRequest":
       return onTransferRequest(state, message);
     case "installSnapshotRequest":

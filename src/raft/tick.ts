@@ -3,7 +3,7 @@
  * The passing of time: election timeouts, heartbeats, and whether the quorum still answers (§5.2, dissertation §6.2).
  */
 
-import { campaign, mayCampaign } from "./election/election.ts";
+import { campaign, whyNotCampaign } from "./election/election.ts";
 import { isOnlyVoter } from "./members/configuration.ts";
 import { changeByItself } from "./members/membership.ts";
 import { quorumVote } from "./members/quorum.ts";
@@ -50,10 +50,15 @@ export function campaignIfAlone(state: RaftState): void {
 function tickFollower(state: RaftState): void {
   state.electionElapsedTicks += 1;
   campaignIfAlone(state);
+  if (state.electionElapsedTicks < state.randomizedTimeoutTicks) return;
+  const why = whyNotCampaign(state) ?? (isVoteBound(state) ? "a leader's lease may still rest on its word" : null);
   // On a node that must not campaign the count goes on, lest it stay loyal to a leader that is long silent.
-  if (state.electionElapsedTicks < state.randomizedTimeoutTicks || !mayCampaign(state) || isVoteBound(state)) return;
-  state.electionElapsedTicks = 0;
-  campaign(state);
+  if (why === null) {
+    state.electionElapsedTicks = 0;
+    campaign(state);
+  } else if (state.electionElapsedTicks === state.randomizedTimeoutTicks) {
+    note(state, `hears no leader, and does not campaign: ${why}`);
+  }
 }
 
 function tickLeader(state: RaftState): void {

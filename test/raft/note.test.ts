@@ -2,10 +2,25 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import type { Message } from "../../src/raft/message.ts";
 import { CoreCluster } from "../support/core-cluster.ts";
+import { type CoreNode, configurationOf } from "../support/core-node.ts";
+import { clusterOf, noticeTicks, restart, write } from "../support/witnesses.ts";
+import { setBack } from "./set-back/support.ts";
 
 /** What the node says of itself in this turn. */
 function notesOf(cluster: CoreCluster, id: string): readonly string[] {
   return cluster.turn(cluster.node(id)).notes;
+}
+
+/** Fills with all that the node says of itself from now on. */
+function listenTo(node: CoreNode): readonly string[] {
+  const said: string[] = [];
+  const collect = node.collect.bind(node);
+  node.collect = () => {
+    const effects = collect();
+    said.push(...effects.notes);
+    return effects;
+  };
+  return said;
 }
 
 describe("the notes of a node", () => {
@@ -93,5 +108,95 @@ describe("the notes of a node", () => {
     expect(
       said.some((text) => /^[bc] hears no leader, and asks who would vote for it in term \d+$/.test(text)),
     ).to.equal(true);
+  });
+});
+
+describe("the notes of a node that does not campaign", () => {
+  it("say why, once each time that the leader falls silent", () => {
+    const cluster = new CoreCluster(["a", "b"], {}, configurationOf(["a"], ["b"]));
+    cluster.elect("a");
+    const said = listenTo(cluster.node("b"));
+    const line = "hears no leader, and does not campaign: it is no voter";
+    for (const expected of [[line], [line, line]]) {
+      cluster.isolate("b");
+      cluster.tick(60);
+      cluster.heal();
+      cluster.tick(5);
+      expect(said).to.deep.equal(expected);
+    }
+  });
+
+  it("say that it has given its word for a lease", () => {
+    const cluster = new CoreCluster(["a", "b", "c"], { voteHoldMs: 1000 });
+    cluster.tick(40);
+    const follower = cluster.nodes.find(({ state }) => state.role === "follower");
+    if (follower === undefined) throw new Error("nobody follows");
+    // Its clock stands still.
+    for (let tick = 0; tick < 40; tick += 1) follower.step({ kind: "tick" });
+    expect(notesOf(cluster, follower.id)).to.deep.equal([
+      "hears no leader, and does not campaign: a leader's lease may still rest on its word",
+    ]);
+  });
+
+  it("say why it does not take over when the leader asks it to", () => {
+    const cluster = new CoreCluster(["a", "b", "c"], {}, configurationOf(["a", "b"], ["c"]));
+    const term = cluster.elect("a").state.currentTerm;
+    cluster.node("b").step({ kind: "campaign" });
+    notesOf(cluster, "b");
+    const said = ["b", "c"].flatMap((to) => {
+      cluster.deliver({ kind: "timeoutNowRequest", from: "a", to, term });
+      return notesOf(cluster, to);
+    });
+    expect(said).to.deep.equal([
+      "does not take over from a: it campaigns already",
+      "does not take over from a: it is no voter",
+    ]);
+  });
+});
+
+describe("the notes about a log that lacks entries", () => {
+  it("say why a snapshot is sent, and why a probe follows it", () => {
+    const cluster = new CoreCluster(["a", "b", "c"], { trailingEntries: 0, laggardBytesMax: 0 });
+    cluster.isolate("c");
+    const a = cluster.elect("a");
+    for (const text of ["x", "y"]) write(cluster, text);
+    a.snapshot();
+    const said = listenTo(a);
+    cluster.heal();
+    cluster.tick(5);
+    expect(said).to.deep.equal([
+      "sends c the snapshot up to 3: it needs entry 1, and this log is compacted up to 3",
+      "probes the log of c: the snapshot has arrived",
+    ]);
+  });
+
+  it("say that a member is probed because it has started anew", () => {
+    const cluster = clusterOf();
+    const said = listenTo(cluster.node("a"));
+    restart(cluster, "c");
+    cluster.tick(5);
+    expect(said).to.deep.equal(["probes the log of c: it has started anew, and may no longer hold entry 2"]);
+  });
+
+  it("say once who remembers more of a disk that was set back", () => {
+    const cluster = clusterOf();
+    const c = setBack(cluster, "c", () => {
+      write(cluster, "new");
+      cluster.tick(noticeTicks);
+    });
+    const said = listenTo(c);
+    restart(cluster, "c");
+    cluster.tick(5);
+    expect(said).to.deep.equal([
+      "votes and acknowledges no more: a remembers more of this disk; this log ends at 2 of term 1",
+    ]);
+  });
+
+  it("say that the only voter leads no more because another one leads", () => {
+    const cluster = clusterOf(["a"]);
+    cluster.deliver({ kind: "heartbeatRequest", from: "b", to: "a", term: 2, leaderCommit: 0, readRound: 0 });
+    expect(notesOf(cluster, "a")).to.deep.equal([
+      "leads no more: b contradicts what is committed here; this log ends at 2 of term 1",
+    ]);
   });
 });

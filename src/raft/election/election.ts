@@ -10,7 +10,7 @@ import { isVoterItself } from "../members/incarnation.ts";
 import { quorumVote } from "../members/quorum.ts";
 import { isToldRemoved, mayBeNeeded } from "../members/removal.ts";
 import { hasUnappliedChange } from "../members/unapplied-change.ts";
-import type { Message, PreVoteResponse, RequestVoteResponse } from "../message.ts";
+import type { Message, PreVoteResponse, RequestVoteResponse, TimeoutNowRequest } from "../message.ts";
 import { endOf, note } from "../note.ts";
 import { isVoteBound } from "../reads/lease.ts";
 import { send } from "../replication/send.ts";
@@ -27,8 +27,11 @@ export function campaign(state: RaftState): void {
 }
 
 /** The leader hands over: at once and without a pre-vote, which its live followers would refuse. */
-export function onTimeoutNowRequest(state: RaftState): void {
-  if (state.role === "follower" && mayCampaign(state)) beginElection(state, { leadershipTransfer: true });
+export function onTimeoutNowRequest(state: RaftState, { from }: TimeoutNowRequest): void {
+  const busy = state.role === "leader" ? "it leads" : "it campaigns already";
+  const why = state.role === "follower" ? whyNotCampaign(state) : busy;
+  if (why === null) beginElection(state, { leadershipTransfer: true });
+  else note(state, `does not take over from ${from}: ${why}`);
 }
 
 export function onPreVoteResponse(state: RaftState, response: PreVoteResponse): void {
@@ -65,9 +68,18 @@ export function countOwnVote(state: RaftState): void {
  * has not been searched for changes yet. Nor does one that may have forgotten what it acknowledged (`inquiry.ts`).
  */
 export function mayCampaign(state: RaftState): boolean {
-  if (isToldRemoved(state) || !(isVoterItself(state) || mayBeNeeded(state))) return false;
-  if (state.inquiry !== null || !reachesFloor(state, lastEntryId(state.log))) return false;
-  return state.installing === null && state.bootScan === null && !hasUnappliedChange(state);
+  return whyNotCampaign(state) === null;
+}
+
+/** In words; null for a node that may. */
+export function whyNotCampaign(state: RaftState): string | null {
+  if (isToldRemoved(state)) return "it was told that it is removed";
+  if (!isVoterItself(state) && !mayBeNeeded(state)) return "it is no voter";
+  if (state.inquiry !== null) return "it does not know yet whether its disk once held more";
+  if (!reachesFloor(state, lastEntryId(state.log))) return "its log lacks entries that it may have acknowledged";
+  if (state.installing !== null) return "it installs a snapshot";
+  if (state.bootScan !== null) return "its log is not searched for changes of members yet";
+  return hasUnappliedChange(state) ? "a committed change of members is not applied yet" : null;
 }
 
 function beginPreElection(state: RaftState): void {

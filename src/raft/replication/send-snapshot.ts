@@ -5,6 +5,7 @@
 
 import { assert } from "../assert.ts";
 import type { Message } from "../message.ts";
+import { note } from "../note.ts";
 import type { RaftState } from "../state.ts";
 import { becomeSnapshot, type Progress } from "./progress.ts";
 
@@ -13,6 +14,8 @@ export function sendSnapshot(state: RaftState, progress: Progress): void {
   if (!progress.recentActive) return;
   const { snapshot, log } = state;
   assert(snapshot.lastIncludedIndex >= log.startIndex, "a durable snapshot stands for all that is compacted");
+  const why = `it needs entry ${progress.nextIndex}, and this log is compacted up to ${log.startIndex}`;
+  note(state, `sends ${progress.id} the snapshot up to ${snapshot.lastIncludedIndex}: ${why}`);
   becomeSnapshot(progress, snapshot.lastIncludedIndex);
   const message: Message = {
     kind: "installSnapshotRequest",

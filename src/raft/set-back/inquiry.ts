@@ -27,6 +27,7 @@ import { isHardStateDurable } from "../log/writes.ts";
 import { majorityVote, quorumVote } from "../members/quorum.ts";
 import { hasUnappliedChange } from "../members/unapplied-change.ts";
 import type { Message, Voter, WitnessMessage, WitnessNotice, WitnessResponse } from "../message.ts";
+import { endOf, note } from "../note.ts";
 import { drawBelow } from "../random.ts";
 import { send } from "../replication/send.ts";
 import { becomeFollower } from "../role.ts";
@@ -170,8 +171,10 @@ function onLateResponse(state: RaftState, response: WitnessResponse, incarnation
 }
 
 /** This disk held more. What the others said before, and what a leader counts on, was about a disk that is no more. */
-export function noticeLoss(state: RaftState, by: NodeId, reach: Reach): void {
+export function noticeLoss(state: RaftState, by: NodeId, reach: Reach, sign = "remembers more of this disk"): void {
   if (state.inquiry !== null && state.inquiry.setBack !== null) return;
+  const did = state.role === "leader" ? "leads" : state.role === "follower" ? "votes and acknowledges" : "campaigns";
+  note(state, `${did} no more: ${by} ${sign}; this log ends at ${endOf(lastEntryId(state.log))}`);
   becomeFollower(state, state.currentTerm, null);
   const inquiry = { ...createInquiry(), setBack: { by, reach } };
   beginAnew(state, inquiry);
@@ -181,7 +184,8 @@ export function noticeLoss(state: RaftState, by: NodeId, reach: Reach): void {
 
 /** Nothing but a refill helps a log like that, and the state after it. */
 export function noticeContradiction(state: RaftState, by: NodeId): void {
-  noticeLoss(state, by, { term: state.currentTerm, index: state.log.commitIndex });
+  const reach = { term: state.currentTerm, index: state.log.commitIndex };
+  noticeLoss(state, by, reach, "contradicts what is committed here");
   if (state.inquiry !== null) state.inquiry.isWrong = true;
 }
 

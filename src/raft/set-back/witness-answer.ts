@@ -5,6 +5,7 @@
 
 import { termAt } from "../log/term-runs.ts";
 import type { WitnessRequest } from "../message.ts";
+import { note } from "../note.ts";
 import { progressOfMember } from "../replication/commit.ts";
 import { createProgress, makeDue } from "../replication/progress.ts";
 import { send } from "../replication/send.ts";
@@ -70,6 +71,7 @@ function learnStart(state: RaftState, nodeId: NodeId, incarnation: string, start
 function forgetMatch(state: RaftState, nodeId: NodeId, incarnation: string): void {
   const progress = progressOfMember(state, nodeId);
   if (progress === undefined || progress.matchIndex === 0 || progress.incarnation !== incarnation) return;
+  note(state, `probes the log of ${nodeId}: it has started anew, and may no longer hold entry ${progress.matchIndex}`);
   const { inflightMessagesMax: messagesMax, inflightBytesMax: bytesMax } = state.options;
   const fresh = createProgress(progress, Math.max(progress.matchIndex, state.log.startIndex) + 1, {
     messagesMax,
