@@ -15,7 +15,7 @@ const leaseMs = 900;
 
 /** The last tick had a heartbeat. An idle leader sends one with every second tick. */
 function leasedByA(): CoreCluster {
-  const cluster = ledByA(["a", "b", "c"], { voteHoldMs: electionTimeoutMs, checkQuorum: "eachTick" });
+  const cluster = ledByA(["a", "b", "c"], { voteHoldMs: electionTimeoutMs });
   cluster.tick(4);
   return cluster;
 }

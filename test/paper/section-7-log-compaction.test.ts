@@ -6,12 +6,12 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import type { CoreCluster } from "../support/core-cluster.ts";
-import { configurationOf } from "../support/core-node.ts";
+import { compactsAll, configurationOf } from "../support/core-node.ts";
 import { ledByA } from "./support.ts";
 
 describe("§7 Log compaction", () => {
   function withSnapshot(): CoreCluster {
-    const cluster = ledByA();
+    const cluster = ledByA(["a", "b", "c"], compactsAll);
     cluster.isolate("c");
     for (const text of ["u", "v", "w", "x"]) {
       cluster.propose("a", text);

@@ -5,7 +5,20 @@ import { collect } from "../../src/raft/collect.ts";
 import { checkInvariants } from "../../src/raft/invariants.ts";
 import { progressOf, statusOf } from "../../src/raft/status.ts";
 import { CoreCluster } from "../support/core-cluster.ts";
-import { memberOf } from "../support/core-node.ts";
+import { compactsAll, firstLevelOf, memberOf } from "../support/core-node.ts";
+
+/** The kind of each message in three election timeouts. */
+function saidWhileIdle(cluster: CoreCluster): readonly string[] {
+  cluster.elect("a");
+  cluster.tick(1);
+  const said: string[] = [];
+  cluster.loses = ({ kind }) => {
+    said.push(kind);
+    return false;
+  };
+  cluster.tick(30);
+  return said;
+}
 
 describe("core", () => {
   it("is pure: the same inputs make the same state and effects", () => {
@@ -22,7 +35,7 @@ describe("core", () => {
   });
 
   it("gives every effect once", () => {
-    const cluster = new CoreCluster(["a"]);
+    const cluster = new CoreCluster(["a"], compactsAll);
     const a = cluster.elect("a");
     cluster.propose("a", "x");
     expect(a.collect().append?.entries).to.have.length(1);
@@ -65,14 +78,18 @@ describe("core", () => {
     expect(a.proposals.refused).to.deep.equal([{ proposalId: 4, reason: "overloaded" }]);
   });
 
-  it("says nothing in an idle cluster but heartbeats and their answers", () => {
-    const cluster = new CoreCluster(["a", "b", "c"]);
-    cluster.elect("a");
-    cluster.tick(1);
-    const kinds = new Set<string>();
-    cluster.loses = ({ kind }) => kinds.add(kind) && false;
-    cluster.tick(30);
-    expect([...kinds].sort()).to.deep.equal(["heartbeatRequest", "heartbeatResponse"]);
+  it("says nothing in an idle cluster but heartbeats, their answers, and a rare notice of how far members are", () => {
+    const said = saidWhileIdle(new CoreCluster(["a", "b", "c"]));
+    expect([...new Set(said)].sort()).to.deep.equal(["heartbeatRequest", "heartbeatResponse", "witnessNotice"]);
+    expect(
+      said.filter((kind) => kind === "witnessNotice"),
+      "one to each follower",
+    ).to.have.length(2);
+  });
+
+  it("says nothing in an idle cluster of the first level but heartbeats and their answers", () => {
+    const said = saidWhileIdle(new CoreCluster(["a", "b", "c"], { levelMax: 1 }, firstLevelOf(["a", "b", "c"])));
+    expect([...new Set(said)].sort()).to.deep.equal(["heartbeatRequest", "heartbeatResponse"]);
   });
 
   it("holds committed entries back for more to come under a leader, and not without one", () => {

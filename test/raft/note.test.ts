@@ -1,8 +1,9 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
+import { levelMax } from "../../src/codec/level.ts";
 import type { Message } from "../../src/raft/message.ts";
 import { CoreCluster } from "../support/core-cluster.ts";
-import { type CoreNode, configurationOf } from "../support/core-node.ts";
+import { type CoreNode, compactsAll, configurationOf } from "../support/core-node.ts";
 import { clusterOf, noticeTicks, restart, write } from "../support/witnesses.ts";
 import { setBack } from "./set-back/support.ts";
 
@@ -36,7 +37,7 @@ describe("the notes of a node", () => {
       kind: "receive",
       message: { kind: "requestVoteRequest", term, leadershipTransfer: true, ...request },
       incarnation: "c",
-      levelMax: 1,
+      levelMax,
     });
     const { lastIndex } = cluster.node("b").state.log;
     expect(notesOf(cluster, "b")).to.deep.equal([
@@ -56,7 +57,7 @@ describe("the notes of a node", () => {
       const request = { from: "c", to: "b", lastLogIndex: 1, lastLogTerm: 1, committed: { index: 1, term: 1 } };
       for (const term of [currentTerm - 1, currentTerm + 1]) {
         const message = { kind, term, leadershipTransfer: false, ...request };
-        cluster.node("b").step({ kind: "receive", message, incarnation: "c", levelMax: 1 });
+        cluster.node("b").step({ kind: "receive", message, incarnation: "c", levelMax });
       }
       const ends = `that log ends at 1 of term 1, this one at ${log.lastIndex} of term ${currentTerm}`;
       expect(notesOf(cluster, "b")).to.deep.equal([
@@ -82,7 +83,7 @@ describe("the notes of a node", () => {
     const said = messages.flatMap((message) => {
       for (let tick = 0; tick < 40 && c.state.role === "follower"; tick += 1) c.step({ kind: "tick" });
       notesOf(cluster, "c");
-      c.step({ kind: "receive", message, incarnation: message.from, levelMax: 1 });
+      c.step({ kind: "receive", message, incarnation: message.from, levelMax });
       return notesOf(cluster, "c");
     });
     expect(said).to.deep.equal([
@@ -156,7 +157,7 @@ describe("the notes of a node that does not campaign", () => {
 
 describe("the notes about a log that lacks entries", () => {
   it("say why a snapshot is sent, and why a probe follows it", () => {
-    const cluster = new CoreCluster(["a", "b", "c"], { trailingEntries: 0, laggardBytesMax: 0 });
+    const cluster = new CoreCluster(["a", "b", "c"], compactsAll);
     cluster.isolate("c");
     const a = cluster.elect("a");
     for (const text of ["x", "y"]) write(cluster, text);

@@ -27,13 +27,15 @@ class Run {
       seed,
       electionTimeoutTicks: 4 + this.#draw(6),
       preVote: membership || this.#draw(4) > 0,
-      checkQuorum: membership || this.#draw(4) > 0,
+      checkQuorum: this.#pick(["eachTick", "eachTick", true, membership] as const),
       inflightMessagesMax: 1 + this.#draw(8),
       appendBytesMax: 60 + this.#draw(300),
       applyingBytesMax: 60 + this.#draw(300),
       unappliedBytesMax: 60 + this.#draw(1000),
       tailBytesMax: this.#draw(2) === 0 ? 1 << 20 : 200,
       trailingEntries: this.#draw(5),
+      // A log that is kept for members that lag makes snapshots rare: most runs keep none.
+      ...(this.#draw(4) > 0 ? { laggardBytesMax: 0 } : {}),
       commitNotice: this.#draw(2) === 0 ? ("eager" as const) : ("withEntries" as const),
       readConfirmation: this.#draw(2) === 0 ? ("round" as const) : ("asker" as const),
     };

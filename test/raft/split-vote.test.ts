@@ -10,7 +10,7 @@ const timeoutTicksMax = 19;
 
 /** Led by `a` in term 1, with some ticks of heartbeats behind it. The last tick had one. */
 function ledByA(ids: readonly string[], seed: number): CoreCluster {
-  const cluster = new CoreCluster(ids, { seed, checkQuorum: "eachTick" });
+  const cluster = new CoreCluster(ids, { seed });
   cluster.elect("a");
   cluster.tick(4);
   return cluster;

@@ -7,6 +7,7 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import type { Generation } from "../../src/actors/store/input.ts";
+import { levelMax } from "../../src/codec/level.ts";
 import { emptyMeta, type StateMeta } from "../../src/kv/meta.ts";
 import { RowStateView } from "../../src/storage/state/level-state-view.ts";
 import { MemoryStateStorage } from "../../src/storage/state/memory-state-storage.ts";
@@ -41,7 +42,7 @@ describe("ticks that fire before the sockets are read, after a pause", () => {
     const ticks = Array.from({ length: 50 }, () => ({ kind: "tick" }) as const);
     await raft.turn(
       ...ticks,
-      { kind: "fromPeer", message: heartbeat, entries: undefined, incarnation: "", levelMax: 1 },
+      { kind: "fromPeer", message: heartbeat, entries: undefined, incarnation: "", levelMax },
       ...ticks,
     );
     expect(raft.core).to.include({ role: "follower", leaderId: "n2", currentTerm: 1, electionElapsedTicks: 1 });

@@ -7,7 +7,7 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import type { ConfigurationChange, ConfigurationStep } from "../../src/raft/types.ts";
 import { CoreCluster } from "../support/core-cluster.ts";
-import { configurationOf, memberOf } from "../support/core-node.ts";
+import { compactsAll, configurationOf, memberOf } from "../support/core-node.ts";
 
 function removal(nodeId: string): ConfigurationChange {
   return { steps: [{ kind: "remove", nodeId }], transition: "auto" };
@@ -77,7 +77,7 @@ describe("changes of two leaders, of which the first is in nobody else's log", (
 
 describe("a node that gets a snapshot instead of the entries that changed the members", () => {
   it("counts with the members of the snapshot, also after a restart that rebuilds its state", () => {
-    const cluster = new CoreCluster(["a", "b", "c", "d"]);
+    const cluster = new CoreCluster(["a", "b", "c", "d"], compactsAll);
     const a = cluster.elect("a");
     const d = cluster.node("d");
     d.crash();

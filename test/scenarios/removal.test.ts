@@ -5,6 +5,7 @@
 
 import { expect } from "chai";
 import { describe, it } from "mocha";
+import { levelMax } from "../../src/codec/level.ts";
 import { refusalOf } from "../../src/raft/members/configuration.ts";
 import type { Message } from "../../src/raft/message.ts";
 import { statusOf } from "../../src/raft/status.ts";
@@ -275,7 +276,7 @@ describe("two joins of one id at two nodes", () => {
     const b = cluster.node("b");
     expect(b.state.leaderId).to.equal("a");
     const message = { kind: "removalNotice", from: "a", to: "b", term: b.state.currentTerm, appliedIndex: 0 } as const;
-    b.step({ kind: "receive", message, incarnation: "a", levelMax: 1 });
+    b.step({ kind: "receive", message, incarnation: "a", levelMax });
     expect(b.state.leaderId).to.equal(null);
   });
 });

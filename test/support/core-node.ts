@@ -5,6 +5,7 @@
  */
 
 import { defaults as nodeDefaults, raftOptions } from "../../src/cluster/defaults.ts";
+import { levelMax } from "../../src/codec/level.ts";
 import { collect } from "../../src/raft/collect.ts";
 import type { Append, Effects, ReadEntries, ReadGrant, Remember } from "../../src/raft/effect.ts";
 import type { Input } from "../../src/raft/input.ts";
@@ -39,13 +40,21 @@ export function memberOf(id: NodeId, standing: Member["standing"] = "voter"): Me
   return { httpAddr: `${id}:80`, raftAddr: `${id}:90`, incarnation: id, standing };
 }
 
-/** Voters, and learners that are to stay so. */
+/** Voters, and learners that are to stay so, at the level that a cluster of this release reaches. */
 export function configurationOf(voters: readonly NodeId[], learners: readonly NodeId[] = []): Configuration {
+  return { ...firstLevelOf(voters, learners), level: levelMax };
+}
+
+/** The same before any leader has raised the level. */
+export function firstLevelOf(voters: readonly NodeId[], learners: readonly NodeId[] = []): Configuration {
   const members: Record<NodeId, Member> = {};
   for (const id of voters) members[id] = memberOf(id);
   for (const id of learners) members[id] = memberOf(id, "learner");
   return { ...emptyConfiguration, voters: [...voters].sort(), learners: [...learners].sort(), members };
 }
+
+/** For tests of compaction: a snapshot leaves none of its entries in the log, not even for members that lag. */
+export const compactsAll = { trailingEntries: 0, laggardBytesMax: 0 } as const;
 
 /** The options that ship, with bounds that a test reaches. */
 export function optionsOf(id: NodeId, changes: Partial<RaftOptions> = {}): RaftOptions {
@@ -61,11 +70,6 @@ export function optionsOf(id: NodeId, changes: Partial<RaftOptions> = {}): RaftO
     unappliedBytesMax: 1 << 24,
     tailBytesMax: 1 << 20,
     pendingReadsMax: 1000,
-    trailingEntries: 0,
-    trailingBytesMax: Number.POSITIVE_INFINITY,
-    laggardBytesMax: 0,
-    // Rising to the newest level takes an entry: tests of levels ask for it.
-    levelMax: 1,
   };
   const idleHeartbeatTicks = changes.heartbeatTicks ?? defaults.idleHeartbeatTicks;
   return { ...defaults, idleHeartbeatTicks, ...changes, seed };

@@ -3,6 +3,7 @@
  * Clusters of cores that remember each other's disks, and what tests do to those.
  */
 
+import { levelMax } from "../../src/codec/level.ts";
 import type { RaftOptions } from "../../src/raft/options.ts";
 import { CoreCluster } from "./core-cluster.ts";
 import { type CoreDisk, type CoreNode, configurationOf } from "./core-node.ts";
@@ -12,7 +13,11 @@ export const ids: readonly string[] = ["a", "b", "c"];
 export const noticeTicks = 31;
 
 /** Nodes that remember each other's disks, as they do from level 2 on; a leads, and has written. */
-export function clusterOf(nodes: readonly string[] = ids, level = 2, options: Partial<RaftOptions> = {}): CoreCluster {
+export function clusterOf(
+  nodes: readonly string[] = ids,
+  level: number = levelMax,
+  options: Partial<RaftOptions> = {},
+): CoreCluster {
   const cluster = new CoreCluster(nodes, { ...options, levelMax: level }, { ...configurationOf(nodes), level });
   for (const node of cluster.nodes) {
     node.crash();

@@ -2,6 +2,7 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { confirmFreshness } from "../../../src/actors/raft/on-tick.ts";
 import { ownReadTicks } from "../../../src/actors/raft/state.ts";
+import { levelMax } from "../../../src/codec/level.ts";
 import { CoreCluster } from "../../support/core-cluster.ts";
 import { SteppedRaft, snapshotAt } from "../support/stepped-raft.ts";
 
@@ -36,7 +37,7 @@ describe("a node that nobody reads from", () => {
     const raft = await followerAfter(ownReadTicks - 1);
     raft.state.freshness.newestAskMs = Number.NEGATIVE_INFINITY;
     const before = asksOf(raft);
-    const heard = { kind: "fromPeer", message: heartbeat, entries: undefined, incarnation: "", levelMax: 1 } as const;
+    const heard = { kind: "fromPeer", message: heartbeat, entries: undefined, incarnation: "", levelMax } as const;
     await raft.turn(heard, { kind: "tick" });
     expect(asksOf(raft)).to.equal(before + 1);
   });

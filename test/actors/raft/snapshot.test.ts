@@ -1,5 +1,6 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
+import { levelMax } from "../../../src/codec/level.ts";
 import { progressOf } from "../../../src/raft/status.ts";
 import { SegmentLog } from "../../../src/storage/log/segment-log.ts";
 import { noneCommitted } from "../../support/core-node.ts";
@@ -19,9 +20,9 @@ describe("a raft actor that installs a snapshot", () => {
         message: { kind: "installSnapshotRequest", from: "n2", to: "n1", term: 2, snapshot },
         entries: undefined,
         incarnation: "",
-        levelMax: 1,
+        levelMax,
       },
-      { kind: "fromPeer", message: heartbeatOf(3), entries: undefined, incarnation: "", levelMax: 1 },
+      { kind: "fromPeer", message: heartbeatOf(3), entries: undefined, incarnation: "", levelMax },
     );
     expect(raft.toStore.at(-1)).to.deep.equal({ kind: "installSnapshot", snapshot });
     await raft.hear(heartbeatOf(4));

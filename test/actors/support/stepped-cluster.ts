@@ -117,9 +117,9 @@ export function incarnationOf(name: string): string {
   return `incarnation-of-${name}`;
 }
 
-function overTheWire({ from, incarnation, to, message }: InFlight): InFlight {
+function overTheWire({ message, ...envelope }: InFlight): InFlight {
   const wire = decodeUntrusted(encode(peerMessageToWire(message)), defaultLinkLimits.codec);
-  return { from, incarnation, to, message: parsePeerMessage(wire, { from, to }, defaultLinkLimits) };
+  return { ...envelope, message: parsePeerMessage(wire, { from: envelope.from, to: envelope.to }, defaultLinkLimits) };
 }
 
 export function configOf(id: string, bootstrap: boolean, leaseReads = false): RaftConfig {
@@ -156,9 +156,5 @@ function optionsOf(id: string, seed: number, leaseReads: boolean): RaftOptions {
     unappliedBytesMax: 1 << 21,
     tailBytesMax: 1 << 14,
     pendingReadsMax: 100,
-    trailingEntries: 100,
-    trailingBytesMax: 1 << 26,
-    laggardBytesMax: 1 << 26,
-    levelMax: 1,
   };
 }

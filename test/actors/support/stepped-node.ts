@@ -44,6 +44,8 @@ export interface InFlight {
   readonly from: string;
   /** Of the sender's data directory. */
   readonly incarnation: string;
+  /** Of the sender's release. */
+  readonly levelMax: number;
   readonly to: string;
   readonly message: PeerMessage;
 }
@@ -192,10 +194,10 @@ export class SteppedNode {
     this.#nowMs += milliseconds;
   }
 
-  receive({ from, incarnation, message }: InFlight): void {
+  receive({ from, incarnation, levelMax, message }: InFlight): void {
     const { raft } = this.#mailboxes;
     if (message.kind === "core")
-      raft.push({ kind: "fromPeer", message: message.message, entries: message.entries, incarnation, levelMax: 1 });
+      raft.push({ kind: "fromPeer", message: message.message, entries: message.entries, incarnation, levelMax });
     else raft.push({ kind: "serviceFromPeer", from, incarnation, message: message.message });
   }
 
@@ -243,7 +245,8 @@ export class SteppedNode {
   }
 
   #send(to: string, message: PeerMessage): void {
-    this.sent.push({ from: this.id, incarnation: this.incarnation, to, message });
+    const { levelMax } = this.#raft.config.options;
+    this.sent.push({ from: this.id, incarnation: this.incarnation, levelMax, to, message });
   }
 
   async #stepLog(): Promise<void> {

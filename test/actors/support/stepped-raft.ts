@@ -16,6 +16,7 @@ import type { RaftToStore } from "../../../src/actors/protocol/raft-store.ts";
 import type { RaftActorEffects, RaftActorInput, SendSnapshot } from "../../../src/actors/raft/input.ts";
 import { createRaftActor, type RaftActorState, startedCore } from "../../../src/actors/raft/state.ts";
 import { turn as turnRaft } from "../../../src/actors/raft/turn.ts";
+import { levelMax } from "../../../src/codec/level.ts";
 import type { Message } from "../../../src/raft/message.ts";
 import type { RaftState } from "../../../src/raft/state.ts";
 import type { SnapshotMetadata } from "../../../src/raft/types.ts";
@@ -84,7 +85,7 @@ export class SteppedRaft {
   }
 
   hear(message: Message): Promise<void> {
-    return this.turn({ kind: "fromPeer", message, entries: undefined, incarnation: "", levelMax: 1 });
+    return this.turn({ kind: "fromPeer", message, entries: undefined, incarnation: "", levelMax });
   }
 
   /** One turn of those inputs, then as many as the log's answers need. */

@@ -189,7 +189,7 @@ describe("who may be needed though it is no voter", () => {
 
 describe("what a leader heard of a member", () => {
   it("counts for an election timeout when its quorum is checked each tick", () => {
-    const cluster = new CoreCluster(["a", "b", "c"], { checkQuorum: "eachTick" });
+    const cluster = new CoreCluster(["a", "b", "c"]);
     const a = cluster.elect("a");
     cluster.tick(2);
     const ofC = a.state.progress.find(({ id }) => id === "c");

@@ -4,13 +4,13 @@ import { levelOf } from "../../../src/raft/members/configuration.ts";
 import type { Message } from "../../../src/raft/message.ts";
 import type { ConfigurationStep } from "../../../src/raft/types.ts";
 import { CoreCluster } from "../../support/core-cluster.ts";
-import { type CoreNode, configurationOf, memberOf } from "../../support/core-node.ts";
+import { type CoreNode, firstLevelOf, memberOf } from "../../support/core-node.ts";
 
 type Levels = Readonly<Record<"a" | "b" | "c", number>>;
 
 /** Voters a and b and learner c, each of a release that reads up to its level. */
 function clusterOf(levels: Levels): CoreCluster {
-  const cluster = new CoreCluster(["a", "b", "c"], {}, configurationOf(["a", "b"], ["c"]));
+  const cluster = new CoreCluster(["a", "b", "c"], {}, firstLevelOf(["a", "b"], ["c"]));
   for (const node of cluster.nodes) startAs(node, levels[node.id as keyof Levels]);
   return cluster;
 }

@@ -1,20 +1,26 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
+import { levelMax } from "../../../src/codec/level.ts";
 import type { Message } from "../../../src/raft/message.ts";
+import type { RaftOptions } from "../../../src/raft/options.ts";
 import { becomeProbe, type Progress } from "../../../src/raft/replication/progress.ts";
 import { CoreCluster } from "../../support/core-cluster.ts";
-import type { CoreNode } from "../../support/core-node.ts";
+import { type CoreNode, compactsAll } from "../../support/core-node.ts";
 
 /** A leads b and c, and all of them hold three entries. */
-function ledByA(): { readonly a: CoreNode; readonly ofB: Progress; readonly hear: (message: Message) => void } {
-  const cluster = new CoreCluster(["a", "b", "c"]);
+function ledByA(changes: Partial<RaftOptions> = {}): {
+  readonly a: CoreNode;
+  readonly ofB: Progress;
+  readonly hear: (message: Message) => void;
+} {
+  const cluster = new CoreCluster(["a", "b", "c"], changes);
   const a = cluster.elect("a");
   for (const text of ["x", "y"]) cluster.propose("a", text);
   cluster.settle();
   const ofB = a.state.progress.find(({ id }) => id === "b");
   if (ofB === undefined) throw new Error("b is a member");
   expect(ofB).to.include({ kind: "replicate", matchIndex: 3 });
-  return { a, ofB, hear: (message) => a.step({ kind: "receive", message, levelMax: 1 }) };
+  return { a, ofB, hear: (message) => a.step({ kind: "receive", message, levelMax }) };
 }
 
 function matched(matchIndex: number): Message {
@@ -45,7 +51,7 @@ describe("the answer to an append", () => {
   });
 
   it("ends the wait for a snapshot only once it reaches the leader's log", () => {
-    const { a, ofB, hear } = ledByA();
+    const { a, ofB, hear } = ledByA(compactsAll);
     a.snapshot();
     a.collect();
     expect(a.state.log.startIndex).to.equal(3);

@@ -1,5 +1,6 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
+import { levelMax } from "../../../src/codec/level.ts";
 import type { Message } from "../../../src/raft/message.ts";
 import { isBeyondForgiving } from "../../../src/raft/set-back/inquiry.ts";
 import type { CoreCluster } from "../../support/core-cluster.ts";
@@ -199,7 +200,7 @@ describe("a disk that was set back, while others are late, away or replaced", ()
 
 describe("a member that starts", () => {
   it("goes on with the log, although a snapshot is taken before it has said how far it is", () => {
-    const cluster = clusterOf(ids, 2, { laggardBytesMax: 1 << 20 });
+    const cluster = clusterOf(ids, levelMax, { trailingEntries: 0 });
     const [a, c] = [cluster.node("a"), cluster.node("c")];
     a.snapshot();
     const { lastIndex } = c.state.log;

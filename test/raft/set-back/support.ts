@@ -26,7 +26,7 @@ export function crashAll(cluster: CoreCluster): void {
 /** The leader a makes a voter of a new node, which knows this configuration and remembers the others' disks. */
 export function addVoter(cluster: CoreCluster, id: string, configuration: Configuration): CoreNode {
   const node = cluster.add(id, configuration);
-  node.options = { ...node.options, incarnation: id, levelMax: 2 };
+  node.options = { ...node.options, incarnation: id };
   node.disk.witness = null;
   node.restart();
   cluster.change("a", { steps: [{ kind: "addVoter", nodeId: id, member: memberOf(id) }], transition: "auto" });
