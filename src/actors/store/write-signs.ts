@@ -11,13 +11,13 @@ const signMs = 1000;
 const rowsPerSign = 16_384;
 
 /** Gives what ends the signs. */
-export function showWriting(board: Board, rows: number, everyMs: number = signMs): () => void {
+export function showWriting(board: Board, rows: number): () => void {
   let left = Math.floor(rows / rowsPerSign);
   if (left === 0) return () => undefined;
   const timer = setInterval(() => {
     board.add("applySteps", 1);
     left -= 1;
     if (left === 0) clearInterval(timer);
-  }, everyMs);
+  }, signMs);
   return () => clearInterval(timer);
 }
