@@ -5,6 +5,7 @@
 
 /** Polling goes on under a fake clock. */
 const realSetTimeout = setTimeout;
+const realNow = performance.now.bind(performance);
 
 /** Asks every few milliseconds until there is an answer; throws, with what was waited for, when there is none in time. */
 export async function until<T>(
@@ -12,11 +13,11 @@ export async function until<T>(
   ask: () => T | undefined | Promise<T | undefined>,
   withinMs = 15_000,
 ): Promise<T> {
-  const giveUpAt = performance.now() + withinMs;
+  const giveUpAt = realNow() + withinMs;
   for (;;) {
     const answer = await ask();
     if (answer !== undefined) return answer;
-    if (performance.now() > giveUpAt) throw new Error(`not within ${withinMs} ms: ${what}`);
+    if (realNow() > giveUpAt) throw new Error(`not within ${withinMs} ms: ${what}`);
     await new Promise((resolve) => {
       realSetTimeout(resolve, 5);
     });
