@@ -5,6 +5,7 @@
 
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
+import { until } from "../../../support/until.ts";
 import { problemOf } from "../support/client.ts";
 import { CacheCluster, type CacheNode, Documents } from "./support.ts";
 
@@ -43,8 +44,7 @@ describe("http: cached keys that are forgotten", () => {
   it("need no word of a member that ended while it answered", async () => {
     const ending = await cluster.addPlayed("n2", () => ending.end());
     expect(await node.text(`g/${cluster.keyOf("n2")}`)).to.equal("old");
-    const untilMs = performance.now() + 5_000;
-    while ((await node.forget("g/a")).status !== 204) expect(performance.now()).to.be.below(untilMs);
+    await until("the key is forgotten", async () => ((await node.forget("g/a")).status === 204 ? true : undefined));
   });
 
   it("may be all keys of a group, for a member that missed too many", async () => {

@@ -1,8 +1,10 @@
 import { EventEmitter } from "node:events";
+import { setImmediate } from "node:timers/promises";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { AnswerStream } from "../../../../src/actors/ingress/http/answer-stream.ts";
 import type { Exchange } from "../../../../src/actors/ingress/http/exchange.ts";
+import { fakeClocks } from "../../../support/fake-clock.ts";
 
 const stallMs = 60;
 
@@ -35,14 +37,19 @@ class StalledClient extends EventEmitter {
 }
 
 describe("an answer in pieces", () => {
+  const useFakeClock = fakeClocks();
+
   it("goes on as long as its client takes some of it, however slowly", async () => {
     const client = new StalledClient();
     const stream = new AnswerStream(client.exchange, 200, [], stallMs);
-    const taking = setInterval(() => client.emit("drain"), stallMs / 3);
-    const startedAt = performance.now();
-    expect(await stream.write(Buffer.alloc(160 * 1024))).to.equal(true);
-    clearInterval(taking);
-    expect(performance.now() - startedAt).to.be.above(stallMs);
+    const clock = useFakeClock();
+    const writing = stream.write(Buffer.alloc(160 * 1024));
+    for (let piece = 0; piece < 10; piece++) {
+      clock.tick(stallMs - 1);
+      client.emit("drain");
+      await setImmediate();
+    }
+    expect(await writing).to.equal(true);
     expect(client.written).to.equal(160 * 1024);
     stream.end();
     stream.close();
@@ -52,9 +59,12 @@ describe("an answer in pieces", () => {
   it("is cut off, as one that is not whole, when its client takes nothing for too long", async () => {
     const client = new StalledClient();
     const stream = new AnswerStream(client.exchange, 200, [], stallMs);
-    const startedAt = performance.now();
-    expect(await stream.write(Buffer.alloc(160 * 1024))).to.equal(false);
-    expect(performance.now() - startedAt).to.be.above(stallMs - 2);
+    const clock = useFakeClock();
+    const writing = stream.write(Buffer.alloc(160 * 1024));
+    clock.tick(stallMs - 1);
+    expect(await Promise.race([writing, setImmediate("waits")])).to.equal("waits");
+    clock.tick(1);
+    expect(await writing).to.equal(false);
     expect(client.written).to.be.below(160 * 1024);
     stream.close();
     stream.close();

@@ -3,6 +3,7 @@ import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { Connection } from "../../../../src/actors/ingress/http/connection.ts";
 import { HttpServer } from "../../../../src/actors/ingress/http/server.ts";
+import { fakeClocks } from "../../../support/fake-clock.ts";
 import { ask, exchangeRaw, RawConnection } from "../support/client.ts";
 import { ManualBackend, manualOptions } from "../support/manual-backend.ts";
 import { describeEachWay } from "../support/ways.ts";
@@ -247,12 +248,16 @@ describeEachWay("http: a client that waits for 100 Continue", () => {
 });
 
 describe("http: the silence of a connection", () => {
+  const useFakeClock = fakeClocks({ withNow: true });
+
   it("is measured from when HTTP can be spoken, not from the beginning of a handshake", () => {
+    const clock = useFakeClock();
     const options = { pipelinedMax: 1, onTurn: () => undefined };
     const connection = new Connection(new Socket(), options);
-    const beforeMs = performance.now();
-    expect(connection.silentMs(beforeMs)).to.be.above(0);
+    clock.tick(300);
+    expect(connection.silentMs(performance.now())).to.equal(300);
     connection.open(new Socket());
-    expect(connection.silentMs(beforeMs)).to.be.at.most(0);
+    clock.tick(20);
+    expect(connection.silentMs(performance.now())).to.equal(20);
   });
 });

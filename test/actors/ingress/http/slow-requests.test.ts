@@ -6,29 +6,23 @@ import { Exchange } from "../../../../src/actors/ingress/http/exchange.ts";
 import { Meter } from "../../../../src/actors/ingress/http/meter.ts";
 import { SlowRequests } from "../../../../src/actors/ingress/http/slow-requests.ts";
 import type { Propose } from "../../../../src/actors/protocol/ingress-raft.ts";
-import { untilTrue } from "../../../support/until.ts";
+import { fakeClocks } from "../../../support/fake-clock.ts";
+import { until, untilTrue } from "../../../support/until.ts";
 import { ask, RawConnection } from "../support/client.ts";
 import { FakeNode } from "../support/fake-node.ts";
 import { describeEachWay } from "../support/ways.ts";
 
 const slowMs = 40;
 
-/** Only the clock ends this wait: what is tested is what time does. */
-async function untilMs(timeMs: number): Promise<void> {
-  while (performance.now() < timeMs) await new Promise(setImmediate);
-}
-
-function stage(fields: FakeNode["logged"][number]["fields"] | undefined, name: string): number {
-  return Number(fields?.[name]);
-}
-
 describeEachWay("http: slow requests", () => {
+  const useFakeClock = fakeClocks({ withNow: true });
   let node: FakeNode;
 
   afterEach(() => node.stop());
 
   it("are told with their stages, once they are answered", async () => {
     node = await FakeNode.start({ slowRequestMs: slowMs });
+    const clock = useFakeClock();
     let held: Propose | undefined;
     node.onMessage = (message) => {
       if (message.kind === "propose") held = message;
@@ -36,10 +30,12 @@ describeEachWay("http: slow requests", () => {
     };
     const slow = ask(node.port, "PUT", "/key/a", { body: "1" });
     await untilTrue("a request held", () => held !== undefined);
-    await untilMs(performance.now() + slowMs);
+    clock.tick(slowMs);
     if (held === undefined) throw new Error("nothing was proposed");
     node.toIngress({ kind: "proposalAccepted", proposalId: held.proposalId, term: node.term });
-    await untilMs(performance.now() + slowMs);
+    // Raft's messages are taken in order: the acceptance has arrived when this read is answered.
+    await ask(node.port, "GET", "/key/b");
+    clock.tick(2 * slowMs);
     node.applyNow(held);
     expect((await slow).status).to.equal(204);
     const [line, ...more] = node.logged;
@@ -47,14 +43,11 @@ describeEachWay("http: slow requests", () => {
     expect(line?.level).to.equal("warn");
     expect(line?.message).to.match(/^PUT \/key\/a was answered 204 after \d+ ms$/);
     expect(line?.fields).to.include({ method: "PUT", target: "/key/a", status: 204, client: "127.0.0.1" });
-    expect(stage(line?.fields, "raftMs")).to.be.at.least(slowMs - 2);
-    expect(stage(line?.fields, "applyMs")).to.be.at.least(slowMs - 2);
-    const stages = ["receiveMs", "queueMs", "raftMs", "applyMs", "answerMs"].map((name) => stage(line?.fields, name));
-    const sum = stages.reduce((total, milliseconds) => total + milliseconds, 0);
-    expect(sum).to.be.within(stage(line?.fields, "totalMs") - 5, stage(line?.fields, "totalMs") + 5);
+    const stages = { receiveMs: 0, queueMs: 0, raftMs: slowMs, applyMs: 2 * slowMs, answerMs: 0 };
+    expect(line?.fields).to.include({ ...stages, totalMs: 3 * slowMs });
   });
 
-  it("are told as waiting in the queue when no leader took them, and when their client gave up", async () => {
+  it("are told as waiting in the queue when no leader took them", async () => {
     node = await FakeNode.start({ slowRequestMs: slowMs }, (fresh) => {
       fresh.leaderId = null;
     });
@@ -63,12 +56,24 @@ describeEachWay("http: slow requests", () => {
     expect(node.logged[0]?.message).to.match(/^GET \/key\/a was answered 503/);
     expect(node.logged[0]?.fields).to.include.keys("receiveMs", "queueMs");
     expect(node.logged[0]?.fields).not.to.include.keys("raftMs");
+  });
+
+  it("are told when their client gave up", async () => {
+    node = await FakeNode.start({ slowRequestMs: slowMs }, (fresh) => {
+      fresh.leaderId = null;
+    });
+    const clock = useFakeClock();
     const client = new RawConnection(node.port);
     client.socket.write("PUT /key/b HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\n1");
-    await untilMs(performance.now() + 3 * slowMs);
+    await until("the write waits", async () => {
+      const { body } = await ask(node.port, "GET", "/metrics");
+      return /^balsa_pending_requests 1$/m.exec(body.toString()) ?? undefined;
+    });
+    clock.tick(3 * slowMs);
     client.reset();
-    await untilTrue("two lines", () => node.logged.length === 2);
-    expect(node.logged[1]?.message).to.match(/^PUT \/key\/b was given up by its client after \d+ ms$/);
+    await untilTrue("a line", () => node.logged.length > 0);
+    const lines = node.logged.map(({ message }) => message);
+    expect(lines).to.deep.equal([`PUT /key/b was given up by its client after ${3 * slowMs} ms`]);
   });
 
   it("are not told when nobody asked for it", async () => {

@@ -1,11 +1,13 @@
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { giveWay } from "../../../../src/actors/ingress/reads/moment-reads.ts";
+import { fakeClocks } from "../../../support/fake-clock.ts";
 import { untilTrue } from "../../../support/until.ts";
 import { ask } from "../support/client.ts";
 import { FakeNode } from "../support/fake-node.ts";
 
 describe("http: long reads beside others", () => {
+  const useFakeClock = fakeClocks();
   let node: FakeNode;
 
   beforeEach(async () => {
@@ -15,16 +17,22 @@ describe("http: long reads beside others", () => {
   afterEach(() => node.stop());
 
   it("wait a moment each step while somebody waits for the node behind", async () => {
-    const startedAtMs = performance.now();
-    for (let step = 0; step < 20; step++) await giveWay({ waiting: 1 });
-    expect(performance.now() - startedAtMs).to.be.at.least(18);
+    const clock = useFakeClock();
+    let goesOn = false;
+    const step = giveWay({ waiting: 1 }).then(() => {
+      goesOn = true;
+    });
+    await new Promise(setImmediate);
+    expect(goesOn).to.equal(false);
+    clock.tick(1);
+    await step;
   });
 
   it("go on at once when nobody does", async () => {
-    // A thousand timers would take more than a second; rounds of the event loop take a few milliseconds.
-    const startedAtMs = performance.now();
-    for (let step = 0; step < 1_000; step++) await giveWay({ waiting: 0 });
-    expect(performance.now() - startedAtMs).to.be.below(900);
+    const clock = useFakeClock();
+    const step = giveWay({ waiting: 0 });
+    expect(clock.countTimers()).to.equal(0);
+    await step;
   });
 
   it("come to their end although a write never does", async () => {

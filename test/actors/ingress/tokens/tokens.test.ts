@@ -2,10 +2,11 @@ import { createHash } from "node:crypto";
 import { Agent, request } from "node:http";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
+import { fakeClocks } from "../../../support/fake-clock.ts";
 import { untilTrue } from "../../../support/until.ts";
-import { type Ask, ask, problemOf, type Reply } from "../support/client.ts";
+import { type Ask, ask, problemOf, RawConnection, type Reply } from "../support/client.ts";
 import { FakeNode } from "../support/fake-node.ts";
-import { giveToken } from "../support/tokens.ts";
+import { giveToken, revokeToken } from "../support/tokens.ts";
 
 const level = (fake: FakeNode): void => {
   fake.configuration = { ...fake.configuration, level: 4 };
@@ -20,6 +21,7 @@ function bearer(secret: unknown): Ask {
 }
 
 describe("http: tokens", () => {
+  const useFakeClock = fakeClocks();
   let node: FakeNode;
 
   beforeEach(async () => {
@@ -147,26 +149,43 @@ describe("http: tokens", () => {
   }
 
   it("that are wrong are answered later and later on one connection, and others at once", async () => {
+    const clock = useFakeClock();
     const agent = new Agent({ keepAlive: true, maxSockets: 1 });
-    const delays: number[] = [];
-    for (let tried = 0; tried < 5; tried++) {
-      const beganMs = performance.now();
-      const status = await new Promise<number>((resolve, reject) => {
+    for (const [tried, delayMs] of [0, 0, 0, 100, 200].entries()) {
+      const askedBefore = node.asked.length;
+      let isAnswered = false;
+      const status = new Promise<number>((resolve, reject) => {
         const headers = { authorization: `Bearer guess-${tried}` };
         const sent = request({ host: "127.0.0.1", port: node.port, path: "/key/a", agent, headers }, (response) => {
+          isAnswered = true;
           response.resume().once("end", () => resolve(response.statusCode ?? 0));
         });
         sent.once("error", reject).end();
       });
-      expect(status).to.equal(401);
-      delays.push(performance.now() - beganMs);
+      if (delayMs > 0) {
+        await untilTrue("the node catches up for the unknown token", () => node.asked.length > askedBefore);
+        // Reads are granted in order: the delay has begun when this one is answered.
+        await ask(node.port, "GET", "/key/a");
+        clock.tick(delayMs - 1);
+        await ask(node.port, "GET", "/key/a");
+        expect(isAnswered, `before ${delayMs} ms`).to.equal(false);
+        clock.tick(1);
+      }
+      expect(await status).to.equal(401);
     }
     agent.destroy();
-    expect(delays[3]).to.be.at.least(95);
-    expect(delays[4]).to.be.at.least(190);
-    const beganMs = performance.now();
     expect((await ask(node.port, "GET", "/key/a", bearer("another"))).status).to.equal(401);
-    expect(performance.now() - beganMs).to.be.below(95);
+  });
+
+  it("that are revoked end their watches without waiting for a timer", async () => {
+    useFakeClock();
+    giveToken(node, "reader", { read: ["a/"] });
+    const connection = new RawConnection(node.port);
+    const fields = "Host: localhost\r\nAuthorization: Bearer secret-reader\r\n";
+    connection.socket.write(`GET /watch?prefix=a/ HTTP/1.1\r\n${fields}\r\n`);
+    await connection.until("event: progress");
+    revokeToken(node, "reader");
+    await connection.closed();
   });
 });
 

@@ -7,7 +7,8 @@ import { HalfClosed } from "../../../../src/actors/ingress/watches/half-closed.t
 import { Watcher } from "../../../../src/actors/ingress/watches/watcher.ts";
 import { afterRevision } from "../../../../src/kv/keys.ts";
 import { rangeOfPrefix } from "../../../../src/kv/transaction.ts";
-import { untilTrue } from "../../../support/until.ts";
+import { fakeClocks } from "../../../support/fake-clock.ts";
+import { until, untilTrue } from "../../../support/until.ts";
 import { ask, problemOf, RawConnection } from "../support/client.ts";
 import { FakeNode } from "../support/fake-node.ts";
 import { SinkDouble } from "../support/watch-double.ts";
@@ -109,6 +110,7 @@ describe("a watch whose client has closed its half of the connection", () => {
 });
 
 describeEachWay("GET /watch: the client closes", () => {
+  const useFakeClock = fakeClocks();
   let node: FakeNode;
 
   beforeEach(async () => {
@@ -140,13 +142,16 @@ describeEachWay("GET /watch: the client closes", () => {
   ];
 
   for (const [how, close] of closings) {
-    it(`is forgotten long before the next sign of life: ${how}`, async () => {
+    it(`is forgotten before the next sign of life: ${how}`, async () => {
+      // Regular signs of life never come. The pauses of `HalfClosed` stay real: they use `node:timers/promises`.
+      useFakeClock();
       const connection = await watch();
       expect(problemOf(await ask(node.port, "GET", "/watch?key=a")).code).to.equal("OVERLOADED");
       close(connection);
-      const closedAtMs = performance.now();
-      while (!/^balsa_watchers 0$/m.test((await ask(node.port, "GET", "/metrics")).body.toString()));
-      expect(performance.now() - closedAtMs).to.be.below(5_000);
+      await until("the watch is forgotten", async () => {
+        const { body } = await ask(node.port, "GET", "/metrics");
+        return /^balsa_watchers 0$/m.exec(body.toString()) ?? undefined;
+      });
     });
   }
 

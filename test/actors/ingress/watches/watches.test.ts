@@ -1,5 +1,6 @@
 import { expect } from "chai";
 import { afterEach, beforeEach, it } from "mocha";
+import { fakeClocks } from "../../../support/fake-clock.ts";
 import { untilTrue } from "../../../support/until.ts";
 import { ask, exchangeRaw, problemOf, RawConnection } from "../support/client.ts";
 import { FakeNode } from "../support/fake-node.ts";
@@ -7,6 +8,7 @@ import { HistoryDouble } from "../support/watch-double.ts";
 import { describeEachWay } from "../support/ways.ts";
 
 describeEachWay("GET /watch", () => {
+  const useFakeClock = fakeClocks({ withNow: true });
   let history: HistoryDouble;
   let node: FakeNode;
   const open: RawConnection[] = [];
@@ -227,9 +229,13 @@ describeEachWay("GET /watch", () => {
 
   it("gives signs of life well within the age that the watch allows", async () => {
     node.hearLeader();
-    const beganAtMs = performance.now();
-    await watch("key=a&since=0&max-age=3s").until("event: progress", 2);
-    expect(performance.now() - beganAtMs).to.be.below(3_000);
+    const clock = useFakeClock();
+    const connection = watch("key=a&since=0&max-age=3s");
+    await connection.until("event: progress");
+    // A watch with a write under way gets no sign. Over TLS, a write ends some turns after its bytes have left.
+    await ask(node.port, "GET", "/livez");
+    clock.tick(2_999);
+    await connection.until("event: progress", 2);
   });
 
   it("ends in order when the node stops", async () => {
