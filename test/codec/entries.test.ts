@@ -137,15 +137,26 @@ describe("entriesFromPeer", () => {
     expect(refusalOfBytes(packed, Number.MAX_SAFE_INTEGER)).to.equal("an index above 2^53");
   });
 
-  it("parses as many entries as it allows in less than 150 ms, at best: others may want the processor too", () => {
+  it("parses as many entries as it allows in one pass over their bytes", () => {
     const run = Array(defaultEntryLimits.entriesMax).fill([1, 2 ** 41, 1, nothing]);
     const packed = encode(run);
-    const times = Array.from({ length: 5 }, () => {
-      const startedAt = performance.now();
-      expect(entriesFromPeer(packed, 1, defaultEntryLimits).length).to.equal(run.length);
-      return performance.now() - startedAt;
+    let accesses = 0;
+    const counted = new Proxy(packed, {
+      get(bytes, name) {
+        accesses += 1;
+        const value: unknown = Reflect.get(bytes, name);
+        return typeof value === "function" ? value.bind(bytes) : value;
+      },
     });
-    expect(Math.min(...times)).to.be.below(150);
+    expect(entriesFromPeer(counted, 1, defaultEntryLimits).length).to.equal(run.length);
+    expect(accesses).to.be.within(packed.length, 1.5 * packed.length);
+  });
+
+  it("parses a run in linear time", () => {
+    // With quadratic work, a run of this length outlasts the test's timeout.
+    const entriesMax = 2 ** 19;
+    const packed = encodePacked(Array(entriesMax).fill([1, 2 ** 41, 1, nothing]));
+    expect(entriesFromPeer(packed, 1, { entriesMax }).length).to.equal(entriesMax);
   });
 });
 

@@ -149,18 +149,20 @@ describe("a history file", () => {
       process.stdout.write(`  no published histories at ${published}; set BALSA_CONFORMANCE\n`);
       this.skip();
     }
-    const startedAt = performance.now();
     const files = ["etcd", "kv"].flatMap((folder) =>
       readdirSync(join(published, folder)).map((name) => join(published, folder, name)),
     );
     const verdicts = new Map<string, number>();
+    const total = { operations: 0, configurations: 0 };
     for (const file of files) {
-      const { verdict, expected } = checkHistoryFile(file);
+      const { verdict, expected, operations, configurations } = checkHistoryFile(file);
+      total.operations += operations;
+      total.configurations += configurations;
       expect(verdict, file).to.equal(expected);
       verdicts.set(verdict, (verdicts.get(verdict) ?? 0) + 1);
     }
     expect([...verdicts.keys()]).to.have.members(["linearizable", "not linearizable"]);
-    expect(performance.now() - startedAt, "ms").to.be.lessThan(10_000);
+    expect(total.configurations, "the work of the search").to.be.below(total.operations);
   });
 
   it("has no published verdict when neither its name nor a README gives one", () => {

@@ -8,6 +8,23 @@ function joined(frames: readonly Uint8Array[]): Uint8Array {
   return new Uint8Array(Buffer.concat(frames));
 }
 
+/** Bytes that `work` copies with `Uint8Array.prototype.set`. */
+function bytesCopiedBy(work: () => void): number {
+  const set = Reflect.get(Uint8Array.prototype, "set");
+  let copied = 0;
+  Uint8Array.prototype.set = function (source, offset) {
+    copied += source.length;
+    set.call(this, source, offset);
+  };
+  try {
+    work();
+  } finally {
+    // The original is inherited.
+    Reflect.deleteProperty(Uint8Array.prototype, "set");
+  }
+  return copied;
+}
+
 function codeOf(call: () => unknown): string {
   try {
     call();
@@ -74,14 +91,15 @@ describe("FrameReader", () => {
     reader.push(header);
     expect(reader.reservedBytes).to.equal(0);
     const chunk = new Uint8Array(64 * 1024).fill(7);
-    const startedAt = performance.now();
     let frames: readonly Uint8Array[] = [];
-    for (let come = chunk.byteLength; come <= frameBytesMax; come += chunk.byteLength) {
-      frames = reader.push(chunk);
-      expect(reader.reservedBytes).to.be.at.most(Math.max(256 * 1024, 2 * come));
-    }
+    const copied = bytesCopiedBy(() => {
+      for (let come = chunk.byteLength; come <= frameBytesMax; come += chunk.byteLength) {
+        frames = reader.push(chunk);
+        expect(reader.reservedBytes).to.be.at.most(Math.max(256 * 1024, 2 * come));
+      }
+    });
     expect(frames.map(({ byteLength }) => byteLength)).to.deep.equal([frameBytesMax]);
-    expect(performance.now() - startedAt).to.be.below(1000);
+    expect(copied).to.be.within(frameBytesMax, 3 * frameBytesMax);
   });
 });
 
