@@ -6,6 +6,7 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { type Screen, withProgress } from "../../src/launch/progress.ts";
+import { fakeClocks } from "../support/fake-clock.ts";
 import { untilTrue } from "../support/until.ts";
 
 /** What a terminal would have been sent, from both streams. */
@@ -19,22 +20,26 @@ function screenOf(isTTY: boolean): { readonly screen: Screen; readonly written: 
 }
 
 describe("the progress line", () => {
+  const useFakeClock = fakeClocks({ withNow: true });
+
   it("shows after a second, makes way for other lines, and is gone at the end", async () => {
     const { screen, written } = screenOf(true);
     const before = { ...screen.stdout };
-    const startedAt = performance.now();
+    const clock = useFakeClock();
     const result = await withProgress(
       () => "waiting for somebody whose name is longer than the line",
       async () => {
-        await untilTrue("the line", () => written.length > 0);
+        clock.tick(999);
+        expect(written).to.deep.equal([]);
+        clock.tick(1);
+        expect(written).to.have.length(1);
         screen.stdout.write("a line\n");
-        await untilTrue("the line again", () => written.length > 3);
+        clock.tick(250);
         return 7;
       },
       screen,
     );
     expect(result).to.equal(7);
-    expect(performance.now() - startedAt).to.be.above(1_000);
     // 39 of the 40 columns: the text is cut, the time is not.
     const cut = /\[2Kwaiting for somebody whose name … \(\d s\)$/;
     const again = written.at(-2);

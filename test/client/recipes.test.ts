@@ -7,6 +7,7 @@ import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { BalsaClient } from "../../src/client/balsa-client.ts";
 import { BalsaError } from "../../src/errors/balsa-error.ts";
+import { fakeClocks } from "../support/fake-clock.ts";
 import { answersWhileItRuns, stillRuns } from "../support/still-runs.ts";
 import { untilTrue } from "../support/until.ts";
 import type { FakeNode } from "./fake-node.ts";
@@ -40,6 +41,8 @@ function fired(signal: AbortSignal): Promise<unknown> {
 }
 
 describe("a lease that is held", () => {
+  const useFakeClock = fakeClocks({ withNow: true });
+
   it("is kept alive, and ended with its scope", async () => {
     {
       await using lease = await client.leases.hold(1_000);
@@ -61,11 +64,16 @@ describe("a lease that is held", () => {
   });
 
   it("is lost after its TTL when nobody answers, and not before", async () => {
+    const clock = useFakeClock();
     await using lease = await client.leases.hold(1_000);
     store.deaf = true;
-    const fromMs = performance.now();
+    clock.tick(250);
+    await untilTrue("a keep-alive", () => keepAlives() === 1);
+    clock.tick(749);
+    await new Promise(setImmediate);
+    expect(lease.lost.aborted).to.equal(false);
+    clock.tick(1);
     expect(String(await fired(lease.lost))).to.contain("could not be kept alive");
-    expect(performance.now() - fromMs).to.be.above(700);
   });
 });
 

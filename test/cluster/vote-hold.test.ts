@@ -6,8 +6,11 @@ import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { renewVoteHold } from "../../src/cluster/vote-hold.ts";
 import { StorageError } from "../../src/errors/balsa-error.ts";
+import { fakeClocks } from "../support/fake-clock.ts";
+import { untilTrue } from "../support/until.ts";
 
 describe("the word that earlier processes of a directory have given", () => {
+  const useFakeClock = fakeClocks();
   let directory: string;
   let file: string;
 
@@ -29,14 +32,19 @@ describe("the word that earlier processes of a directory have given", () => {
 
   it("is waited out by a process that gives another or none, and not by one that gives the same", async () => {
     await writeFile(file, "300\n");
-    const startedAtMs = performance.now();
+    const clock = useFakeClock();
     await renewVoteHold(file, 300);
-    expect(performance.now() - startedAtMs).to.be.lessThan(250);
-    for (const next of [200, 0]) {
-      const before = Number(await readFile(file, "utf8"));
-      const fromMs = performance.now();
-      await renewVoteHold(file, next);
-      expect(performance.now() - fromMs).to.be.at.least(before - 2);
+    for (const [before, next] of [
+      [300, 200],
+      [200, 0],
+    ] as const) {
+      const renewed = renewVoteHold(file, next);
+      await untilTrue("the wait begins", () => clock.countTimers() === 1);
+      clock.tick(before - 1);
+      expect(clock.countTimers(), "it still waits").to.equal(1);
+      expect(await Promise.race([renewed, readFile(file, "utf8")])).to.equal(`${before}\n`);
+      clock.tick(1);
+      await renewed;
     }
     expect(existsSync(file)).to.equal(false);
   });
