@@ -50,9 +50,8 @@ describe("balsa serve", function () {
     expect(ready).to.include({ id: "n1", http: `http://${addresses[1]}`, raft: addresses[3] });
     expect((await fetch(`${ready.http}/readyz`)).status).to.equal(200);
     expect((await fetch(`${ready.http}/key/a`, { method: "PUT", body: "kept" })).status).to.equal(204);
-    const askedAt = performance.now();
+    // It is killed if it takes longer.
     expect(await node.stop(closeMsMax)).to.deep.equal({ code: 0, signal: null });
-    expect(performance.now() - askedAt).to.be.below(closeMsMax);
     const lines = log.map((line) => JSON.parse(line) as Readonly<Record<string, unknown>>);
     for (const line of lines) expect(line).to.include.keys("time", "level", "node", "actor", "message");
     for (const line of lines.slice(lines.findIndex(({ message }) => message === "ready"))) {
@@ -85,19 +84,20 @@ describe("balsa serve", function () {
     const node = new NodeProcess({ id: "n1", args, env: { BALSA_FAULTS: "ipc" }, onLog: (line) => log.push(line) });
     started.push(node);
     await node.ready;
-    node.stall("ingress", closeMsMax);
+    node.stall("ingress", 600_000);
     const askedAt = performance.now();
     const insisting = setInterval(() => node.signal("SIGINT"), 50);
     const end = await node.ended;
     clearInterval(insisting);
     expect(end).to.deep.equal({ code: 1, signal: null });
-    expect(performance.now() - askedAt).to.be.within(sameRequestMs, closeMsMax - 1_000);
+    expect(performance.now() - askedAt).to.be.at.least(sameRequestMs);
+    expect(log.join("\n"), "before its time to close is over").not.to.include("not closed");
     expect(log.at(-1)).to.include("second SIGINT: ending at once");
   });
 
-  for (const [what, isInsisting, endMsMax] of [
-    ["in time at SIGTERM", false, closeMsMax + 1_000],
-    ["at once at a later signal", true, 6_000],
+  for (const [what, isInsisting, waitMsMax] of [
+    ["in time at SIGTERM", false, closeMsMax],
+    ["at once at a later signal", true, 5_000],
   ] as const)
     it(`ends ${what} while a thread waits for a disk that hangs`, async () => {
       const data = join(directory, `hung-${isInsisting}`);
@@ -110,17 +110,19 @@ describe("balsa serve", function () {
       const file = join(data, "log", "in-use", "CURRENT");
       rmSync(file);
       execFileSync("mkfifo", [file]);
-      const node = new NodeProcess({ id: "n1", args, onLog: () => {} });
+      const log: string[] = [];
+      const env = { NODE_OPTIONS: `--import=${new URL("tell-timers.js", import.meta.url).href}` };
+      const node = new NodeProcess({ id: "n1", args, env, onLog: (line) => log.push(line) });
       started.push(node);
       const pipe = await open(file, "w");
-      const askedAt = performance.now();
       node.signal("SIGTERM");
       const insisting = setInterval(() => isInsisting && node.signal("SIGTERM"), 50);
       const end = await node.ended;
       clearInterval(insisting);
       await pipe.close();
       expect(end).to.deep.equal({ code: null, signal: "SIGKILL" });
-      expect(performance.now() - askedAt).to.be.below(endMsMax);
+      const waitedMs = Math.max(...log.map((line) => Number(/^waited (\d+)$/.exec(line)?.[1] ?? 0)));
+      expect(waitedMs, log.join("\n")).to.be.above(0).and.below(waitMsMax);
     });
 
   it("refuses the directory of another node, in one line", async () => {
@@ -165,12 +167,11 @@ describe("balsa serve", function () {
     const { http } = await node.ready;
     node.stall("ingress", stallMs);
     // Answers from before the thread was blocked come at once; the one that waits for it does not.
-    let waitedMs = 0;
-    for (const deadline = performance.now() + 10 * stallMs; waitedMs < stallMs / 2 && performance.now() < deadline; ) {
+    // The test times out if no answer waits, or if one never comes.
+    for (let waitedMs = 0; waitedMs < stallMs / 2; ) {
       const askedAt = performance.now();
-      await fetch(`${http}/livez`);
+      expect((await fetch(`${http}/livez`)).status).to.equal(200);
       waitedMs = performance.now() - askedAt;
     }
-    expect(waitedMs).to.be.within(stallMs / 2, 10 * stallMs);
   });
 });

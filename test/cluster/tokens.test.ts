@@ -12,7 +12,7 @@ import { BalsaClient, type BalsaNode, type StartOptions, startCluster, startNode
 import { readLocalDoor } from "../../src/cluster/local-access.ts";
 import { startNodeOfFlags } from "../../src/cluster/start-node.ts";
 import { completeOptions } from "../../src/cluster/start-options.ts";
-import { until } from "../support/until.ts";
+import { failureOf, until } from "../support/until.ts";
 
 describe("a cluster with tokens", () => {
   let directory: string;
@@ -93,7 +93,8 @@ describe("a cluster with tokens", () => {
     await cluster.client.put("jobs/1", "done");
   }).timeout(60_000);
 
-  it("ends watches of a revoked token at every node within a second", async () => {
+  // That a node does so without delay is tested on a fake clock, in `test/actors/ingress/tokens`.
+  it("ends watches of a revoked token at every node", async () => {
     const first = await start("n1", { begin: { kind: "bootstrap" }, tokens: "accepted" });
     await first.ready();
     const begin = { kind: "join", url: first.httpUrl, learner: false } as const;
@@ -108,17 +109,11 @@ describe("a cluster with tokens", () => {
         const got = await fetch(`${httpUrl}/watch?prefix=a/`, { headers });
         return got.status === 200 ? got : undefined;
       });
-      return {
-        end: answer.text().then(
-          () => performance.now(),
-          () => performance.now(),
-        ),
-      };
+      return { end: failureOf(answer.text()) };
     });
     const watches = await Promise.all(ended);
     await first.client.tokens.revoke("reader");
-    const revokedMs = performance.now();
-    for (const { end } of watches) expect((await end) - revokedMs).to.be.below(1_000);
+    await Promise.all(watches.map(({ end }) => end));
   });
 });
 
