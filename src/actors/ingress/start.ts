@@ -92,7 +92,10 @@ class IngressThread implements RunningActor, Backend {
     this.#http = new HttpServer(this, httpOptionsOf(config));
     this.#raft = context.edge<RaftToIngress, IngressToRaft>("raft");
     this.#store = context.edge<StoreToIngress, IngressToStore>("store");
-    this.#raft.onMessages((messages) => this.#pump.push({ kind: "raft", messages }, "prompt"));
+    this.#raft.onMessages((messages) => {
+      // Among many readers it gathers, so that the question for the next ones leaves before the answers are written.
+      this.#pump.push({ kind: "raft", messages }, this.#ingress.pending > 1 ? "gathered" : "prompt");
+    });
     this.#store.onMessages((messages) => this.#pump.push({ kind: "store", messages }, "prompt"));
   }
 
