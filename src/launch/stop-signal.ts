@@ -13,7 +13,7 @@ export const sameRequestMs = 1_000;
 export interface StopHandlers {
   /** Called once, at the first signal. */
   readonly stop: (signal: NodeJS.Signals) => void;
-  /** Called at a signal that comes later than `sameRequestMs` after the first. */
+  /** Called at each signal that comes later than `sameRequestMs` after the first. */
   readonly stopAtOnce: (signal: NodeJS.Signals) => void;
 }
 

@@ -123,6 +123,8 @@ describe("balsa serve", function () {
       expect(end).to.deep.equal({ code: null, signal: "SIGKILL" });
       const waitedMs = Math.max(...log.map((line) => Number(/^waited (\d+)$/.exec(line)?.[1] ?? 0)));
       expect(waitedMs, log.join("\n")).to.be.above(0).and.below(waitMsMax);
+      expect(log.filter((line) => line.includes("ending at once"))).to.have.lengthOf(isInsisting ? 1 : 0);
+      expect(log.join("\n")).not.to.include("Warning");
     });
 
   it("refuses the directory of another node, in one line", async () => {

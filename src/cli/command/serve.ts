@@ -189,9 +189,12 @@ function onStopRequest(say: Say, end: End): StopSwitch {
   const requested = new Promise<string>((resolve) => {
     request = resolve;
   });
+  let isEnding = false;
   onStopSignal({
     stop: request,
     stopAtOnce: (signal) => {
+      if (isEnding) return;
+      isEnding = true;
       say("error", `second ${signal}: ending at once`);
       void end(1, threadsAtOnceMsMax);
     },
