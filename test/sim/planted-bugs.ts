@@ -227,9 +227,14 @@ const reads: readonly PlantedBug[] = [
   {
     name: "value and revision come from two moments",
     file: "storage/state/level-state-view",
-    text: 'return { revision: this.#floor, record: record.kind === "value" ? record : undefined };',
-    replacement:
-      'return { revision: this.#cells.get("revisionApplied"), record: record.kind === "value" ? record : undefined };',
+    text: "return keyRead(this.#floor, record);",
+    replacement: 'return keyRead(this.#cells.get("revisionApplied"), record);',
+  },
+  {
+    name: "a row that was read is kept beyond its revision",
+    file: "storage/state/level-state-view",
+    text: "this.#kept.clear();",
+    replacement: "",
   },
 ];
 
