@@ -14,7 +14,8 @@ const handshakeRecord = 22;
  */
 export function onFirstByte(socket: Socket, take: (isTls: boolean) => void): void {
   const onReadable = (): void => {
-    const chunk: Buffer | null = socket.read();
+    // All in one piece: whoever reads below the socket next could get later bytes before a second one.
+    const chunk: Buffer | null = socket.read(socket.readableLength);
     if (chunk === null) return;
     socket.off("readable", onReadable);
     socket.unshift(chunk);

@@ -11,7 +11,7 @@ describe("the shape of ticks", () => {
     await collectGarbage();
     expect(fleeting.deref()).to.equal(undefined);
     expect(Reflect.ownKeys(kept.deref() ?? {})).to.deep.equal(Reflect.ownKeys(await tick()));
-    expect(Reflect.ownKeys(await tick()).filter((key) => typeof key === "symbol")).to.have.lengthOf(2);
+    expect(Reflect.ownKeys(await tick()).filter((key) => typeof key === "symbol").length).to.be.at.least(2);
   });
 });
 

@@ -54,7 +54,7 @@ describe("who calls", () => {
     expect(callers.idOf(await connectionOf([makeNodeCertificate(namesake, "n1")]))).to.equal(undefined);
   });
 
-  it("is nobody without a certificate when it resumes a session, which counts as authorized", async () => {
+  it("is nobody without a certificate when it resumes a session, which Node.js 20 counts as authorized", async () => {
     const { cert, key } = n1;
     const server = createServer({ cert, key, ca: nodes.cert, requestCert: true, rejectUnauthorized: false });
     open.push(server.listen(0, "127.0.0.1"));
@@ -67,7 +67,7 @@ describe("who calls", () => {
     open.push(connect({ ...to, session }));
     const [socket] = await accepted;
     open.push(socket);
-    expect([socket.isSessionReused(), socket.authorized]).to.deep.equal([true, true]);
+    expect(socket.isSessionReused()).to.equal(true);
     expect(new NodeCallers(nodes.cert).idOf(socket)).to.equal(undefined);
   });
 

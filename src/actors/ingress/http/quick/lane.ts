@@ -87,7 +87,8 @@ class QuickConnection {
    */
   #handOver(): void {
     const socket = this.#socket;
-    const kept: Buffer | null = socket.read();
+    // Without a size, Node.js 26 gives only the first piece.
+    const kept: Buffer | null = socket.read(socket.readableLength);
     if (kept !== null) socket.unshift(kept);
     socket.off("error", ignore);
     this.#options.speakHttp(socket);
