@@ -11,7 +11,8 @@ describe("the shape of ticks", () => {
     await collectGarbage();
     expect(fleeting.deref()).to.equal(undefined);
     expect(Reflect.ownKeys(kept.deref() ?? {})).to.deep.equal(Reflect.ownKeys(await tick()));
-    expect(Reflect.ownKeys(await tick()).filter((key) => typeof key === "symbol").length).to.be.at.least(2);
+    const computedKeys = Reflect.ownKeys(await tick()).filter((key) => typeof key === "symbol");
+    expect(computedKeys).to.have.lengthOf(process.versions.node.startsWith("20.") ? 2 : 3);
   });
 });
 

@@ -68,6 +68,7 @@ describe("who calls", () => {
     const [socket] = await accepted;
     open.push(socket);
     expect(socket.isSessionReused()).to.equal(true);
+    if (process.versions.node.startsWith("20.")) expect(socket.authorized).to.equal(true);
     expect(new NodeCallers(nodes.cert).idOf(socket)).to.equal(undefined);
   });
 
