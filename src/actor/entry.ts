@@ -11,12 +11,12 @@ import type { ActorContext, ActorName, LogFields, RunningActor, StartActor, Supe
 import { Edge, type MessageForms, plainForms } from "./edge.ts";
 import { watchEventLoop } from "./loop-delay.ts";
 import { returnMemory } from "./return-memory.ts";
+import { keepCommonShapes } from "./shapes.ts";
 import { failureOf, type SupervisorControl, type ThreadControl, type ThreadData, type ThreadFailed } from "./thread.ts";
-import { keepTickShape } from "./tick-shape.ts";
 
 /** Runs the actor of this thread until main stops it or it fails. A worker entry calls it once. */
 export function runActor<Config>(start: StartActor<Config>, forms: MessageForms = plainForms): void {
-  void keepTickShape();
+  keepCommonShapes();
   const data = workerData as ThreadData;
   adoptLatch(new TerminationLatch(data.latch));
   // Under a load, no collection that could wait makes a heartbeat wait.

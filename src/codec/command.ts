@@ -100,7 +100,10 @@ function readCommand(items: CommandReader): Command {
   const sequence = items.whole();
   if (sequence === 0) throw new CommandFormatError("its sequence is 0");
   const opcode = items.whole();
-  if (opcode !== opcodes.sent) return { origin, sequence, ...readNamed(items, opcode, length, headItems) };
+  if (opcode !== opcodes.sent) {
+    const { idempotency, operation } = readNamed(items, opcode, length, headItems);
+    return idempotency === undefined ? { origin, sequence, operation } : { origin, sequence, idempotency, operation };
+  }
   const principal = { token: readSettingName(items), index: items.whole() };
   return { origin, sequence, principal, ...readNamed(items, items.whole(), length, headItems + sentItems) };
 }

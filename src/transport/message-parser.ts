@@ -185,7 +185,9 @@ const parsers: { readonly [Kind in Message["kind"]]: Parser<Extract<Message, { r
     return { ...envelopeOf(wire), ...witnessResponseFrom(wire) };
   },
   witnessNotice(wire) {
-    return { ...envelopeOf(wire), ...witnessNoticeFrom(wire) };
+    const { from, to, term } = envelopeOf(wire);
+    const { kind, reaches } = witnessNoticeFrom(wire);
+    return { kind, from, to, term, reaches };
   },
 };
 

@@ -5,9 +5,13 @@
 
 import { join } from "node:path";
 import type { ActorContext, RunningActor } from "../../actor/context.ts";
+import { keepShapesOf } from "../../actor/shapes.ts";
 import { DurableLog } from "../../storage/log/durable-log.ts";
 import { openLogDirectory } from "../../storage/log/log-directory.ts";
+import { initialImage } from "../../storage/log/log-image.ts";
+import { SegmentChange } from "../../storage/log/segment-change.ts";
 import { SegmentLog } from "../../storage/log/segment-log.ts";
+import { SegmentSet } from "../../storage/log/segment-set.ts";
 import { DiskSlotFile } from "../../storage/watermark/slot-file.ts";
 import { startProcessTimer, Watermark } from "../../storage/watermark/watermark.ts";
 import { WitnessFile } from "../../storage/witness-file.ts";
@@ -31,6 +35,7 @@ export async function startLog(context: ActorContext<LogConfig>): Promise<Runnin
     startTimer: startProcessTimer,
   });
   const { files, release } = await orLostData(() => openLogDirectory(directory, dataDirectory));
+  keepShapesOf(new SegmentChange(initialImage(), new SegmentSet(files)));
   try {
     const witness = new WitnessFile(join(dataDirectory, "witness.json"), identity.incarnation);
     const running = await runLog(context, new DurableLog(new SegmentLog(files), watermark, directory), witness);

@@ -77,15 +77,16 @@ function configurationsAfter(state: RaftActorState, entries: readonly Entry[]): 
 function toIngress(state: RaftActorState, core: Effects, effects: RaftActorEffects): void {
   for (const grant of core.readsGranted) {
     onReadGranted(state.freshness, grant);
-    if (grant.readId < ownReadIdsFrom) effects.toIngress.push({ kind: "readGranted", ...grant });
+    const { readId, readIndex } = grant;
+    if (readId < ownReadIdsFrom) effects.toIngress.push({ kind: "readGranted", readId, readIndex });
   }
   if (core.readsGranted.length > 0) onAppliedTo(state.freshness, state.appliedIndex);
   for (const readId of core.readsRefused) {
     onReadGivenUp(state.freshness, readId);
     if (readId < ownReadIdsFrom) effects.toIngress.push({ kind: "readRefused", readId });
   }
-  for (const accepted of core.proposalsAccepted)
-    if (accepted.proposalId !== ownProposalId) state.accepted.push({ kind: "proposalAccepted", ...accepted });
+  for (const { proposalId, term } of core.proposalsAccepted)
+    if (proposalId !== ownProposalId) state.accepted.push({ kind: "proposalAccepted", proposalId, term });
   for (const refused of core.proposalsRefused)
     if (refused.proposalId !== ownProposalId) effects.toIngress.push({ kind: "proposalRefused", ...refused });
 }

@@ -7,6 +7,7 @@ import { monotonicMs } from "../../actor/clock.ts";
 import type { ActorContext, RunningActor, StartActor } from "../../actor/context.ts";
 import type { Edge } from "../../actor/edge.ts";
 import { Pump } from "../../actor/pump.ts";
+import { keepShapesOf } from "../../actor/shapes.ts";
 import type { AppliedBatch } from "../../kv/machine.ts";
 import { itemsPerStep } from "../../kv/steps.ts";
 import { historyAgeMax, historyRevisionsMin } from "../../kv/trim.ts";
@@ -21,6 +22,7 @@ import type { IngressToStore, StoreToIngress } from "../protocol/store-ingress.t
 import { carryOut, type StoreHands } from "./carry-out.ts";
 import { StoreDisk } from "./disk.ts";
 import type { StoreInput, StoreTask } from "./input.ts";
+import { storeSamples } from "./shapes.ts";
 import { SpaceWatch } from "./space-watch.ts";
 import { createStore, type StoreState } from "./state.ts";
 import { turn } from "./turn.ts";
@@ -32,6 +34,7 @@ const inputsPerTurnMax = 256;
 
 export const startStore: StartActor<StoreConfig> = async (context) => {
   const { config } = context;
+  keepShapesOf(...storeSamples());
   const jobs = new PoolJobs(config.jobEntry);
   const snapshots = await SnapshotDirectory.open(config.snapshotDirectory);
   const generations = new StateGenerations(config.stateDirectory, snapshots, context.supervisor, jobs);

@@ -9,6 +9,7 @@
  */
 
 import { setImmediate } from "node:timers/promises";
+import { asPlain } from "../../codec/codec.ts";
 import { rangeOf, rowPrefixes } from "../../kv/keys.ts";
 import type { RowChange, RowChanges, RowReader } from "../../kv/row.ts";
 import { BloomFilter } from "./bloom-filter.ts";
@@ -78,7 +79,9 @@ export class KnownRows implements RowReader {
     const recent = this.#recent.get(key, hash);
     if (recent !== undefined) return recent;
     if (this.#whole !== null && !this.#whole.mayHold(hash)) return undefined;
-    return this.#storage.get(key);
+    const stored = this.#storage.get(key);
+    // Of one class with recent rows, so that the code that reads both is compiled once.
+    return stored === undefined ? undefined : asPlain(stored);
   }
 
   /** Writes the rows, one batch after the other. Rows that clients name are written nowhere else. */

@@ -5,6 +5,7 @@
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { type Socket, Server as TcpServer } from "node:net";
+import { keepShapesOfLatest } from "../../../actor/shapes.ts";
 import { StartError } from "../../../errors/balsa-error.ts";
 import type { Credentials } from "../../../tls/credentials.ts";
 import type { Backend } from "../backend.ts";
@@ -246,6 +247,8 @@ export class HttpServer {
     if (request.url?.charCodeAt(0) !== slash && isStreamed(request)) takeAbsoluteForm(request);
     const exchange = new Exchange(request, response, performance.now(), this.#accounts);
     exchange.awaitsContinue = awaitsContinue;
+    // In the quick lane it is small, and leads to all that a request and its connection are made of.
+    if (!isStreamed(request)) keepShapesOfLatest(exchange);
     return exchange;
   }
 

@@ -15,7 +15,7 @@ import { namesRange, rangeIn, rangeParameters } from "../reads/range.ts";
 import type { Outcome } from "../request.ts";
 import { answerDeletedRange, answerWrite } from "./answer.ts";
 import { parseWriteAsk, submitWrite } from "./ask.ts";
-import { parseWriteCondition, resultOfChange, whenAtOneOf } from "./condition.ts";
+import { parseWriteCondition, resultOfChange, type WriteCondition, whenAtOneOf } from "./condition.ts";
 import { parsePairs } from "./pairs-body.ts";
 
 const keyFields: readonly string[] = ["balsa-min-revision"];
@@ -49,10 +49,7 @@ export class KeyWrites {
       throw bad("a value is put whole: Content-Range, as of an upload that is resumed, is not supported");
     const life = lifeIn(parameters);
     this.#requests.receive(exchange, options.valueBytesMax, (value) => {
-      const operation: Operation =
-        condition.kind === "modRevisions"
-          ? whenAtOneOf(condition.revisions, { kind: "put", key, value, leaseId: life.leaseId, ttlMs: life.ttlMs ?? 0 })
-          : { kind: "put", key, value, ...life, condition };
+      const operation = putOf(key, value, life, condition);
       submitWrite(this.#requests, exchange, this, { operation, ask, body: value });
     });
   }
@@ -92,8 +89,22 @@ export class KeyWrites {
   }
 }
 
-/** How long the key lives: `?ttl=`, `?lease=`, or for ever. */
-function lifeIn(parameters: QueryParameters): { readonly leaseId: number; readonly ttlMs?: number } {
+function putOf(key: Uint8Array, value: Uint8Array, { leaseId, ttlMs }: Life, condition: WriteCondition): Operation {
+  if (condition.kind === "modRevisions")
+    return whenAtOneOf(condition.revisions, { kind: "put", key, value, leaseId, ttlMs: ttlMs ?? 0 });
+  if (ttlMs === undefined) return { kind: "put", key, value, leaseId, condition };
+  return { kind: "put", key, value, leaseId, ttlMs, condition };
+}
+
+/** How long a key lives. */
+interface Life {
+  readonly leaseId: number;
+  readonly ttlMs?: number;
+}
+
+/** `?ttl=`, `?lease=`, or for ever. */
+function lifeIn(parameters: QueryParameters): Life {
+  if (parameters.size === 0) return { leaseId: 0 };
   const [ttlMs, lease] = [Fields.ofQuery(parameters).ttl("ttl"), parameters.get("lease")];
   if (ttlMs !== undefined && lease !== undefined) throw bad("ttl and lease exclude each other");
   if (ttlMs !== undefined) return { leaseId: 0, ttlMs };
