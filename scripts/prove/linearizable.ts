@@ -16,6 +16,7 @@ import type { Check, Experiment } from "./experiment.ts";
 import { type Injected, injectFaults } from "./faults.ts";
 import { HistoryClients } from "./history-clients.ts";
 import { PeerNetwork } from "./peer-network.ts";
+import { type Resumption, resumptionsOf } from "./resumption.ts";
 
 const defaultSeconds = 60;
 const lanes = 4;
@@ -76,9 +77,10 @@ function checksOf(name: string, recorded: readonly Recorded[], injected: readonl
   const report = checkHistory(historyOf(recorded));
   if (report.verdict !== "linearizable") process.stdout.write(`  ${name}: ${explain(report)}`);
   const breaches = revisionBreaches(recorded);
+  const resumptions = resumptionsOf(recorded, injected);
   const resumption = (what: string, majority: boolean): Check => {
-    const faults = injected.filter(({ leavesMajority }) => leavesMajority === majority);
-    return { what, wanted: "", measured: slowestResumptions(recorded, faults), holds: true };
+    const measured = slowest(resumptions.filter(({ fault }) => fault.leavesMajority === majority));
+    return { what, wanted: "", measured, holds: true };
   };
   return [
     { what: `${name}: operations`, wanted: "every kind", measured: kindsOf(recorded), holds: hasEveryKind(recorded) },
@@ -145,20 +147,13 @@ function summary(injected: readonly Injected[]): string {
   return `${injected.length}: ${counts.join(", ")}`;
 }
 
-/**
- * The three longest times until a write is acknowledged that was sent after that moment. They count from the beginning of
- * a fault that leaves a majority, and from the end of any other fault.
- */
-function slowestResumptions(recorded: readonly Recorded[], faults: readonly Injected[]): string {
-  const writes = recorded.filter((operation) => operation.do !== "get" && operation.outcome === "ok");
-  const waits = faults.map(({ name, leavesMajority, beganAt, endedAt }) => {
-    const since = leavesMajority ? beganAt : endedAt;
-    const acknowledged = writes.flatMap(({ from, to }) => (from > since && to !== undefined ? [to] : []));
-    return { name, ms: acknowledged.reduce((a, b) => Math.min(a, b), Number.POSITIVE_INFINITY) - since };
-  });
-  waits.sort((a, b) => b.ms - a.ms);
-  const longest = waits.slice(0, 3).map(({ name, ms }) => `${formatMs(ms)} (${name})`);
-  return longest.length === 0 ? "none" : longest.join(", ");
+/** The three longest. */
+function slowest(resumptions: readonly Resumption[]): string {
+  const longest = resumptions.toSorted((a, b) => b.ms - a.ms).slice(0, 3);
+  const texts = longest.map(({ fault, ms, isCutShort }) =>
+    isCutShort ? `over ${formatMs(ms)} (${fault.name}, until the next fault)` : `${formatMs(ms)} (${fault.name})`,
+  );
+  return texts.length === 0 ? "none" : texts.join(", ");
 }
 
 /** Between two acknowledgements of writes, whichever key and client. */
