@@ -15,16 +15,10 @@ import { CborWriter } from "../codec/cbor-writer.ts";
 import { decode } from "../codec/codec.ts";
 
 const kept: object[] = [];
-const latest: [object | null] = [null];
 
 /** For the rest of the thread's life, with all that they refer to: so they have to be empty. */
 export function keepShapesOf(...samples: readonly object[]): void {
   kept.push(...samples);
-}
-
-/** Until the next call on this thread: for what cannot be made empty. It has to be small. */
-export function keepShapesOfLatest(sample: object): void {
-  latest[0] = sample;
 }
 
 /** Of what every actor makes in its turns. To be called once, as a thread begins. */

@@ -1,7 +1,7 @@
 import { executionAsyncResource } from "node:async_hooks";
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { keepShapesOfLatest, keepTickShape } from "../../src/actor/shapes.ts";
+import { keepTickShape } from "../../src/actor/shapes.ts";
 import { collectGarbage } from "../support/garbage.ts";
 import { keptOptimized } from "../support/optimized-code.ts";
 
@@ -25,19 +25,6 @@ describe("the shapes that all actors keep", () => {
     };
     expect(keptOptimized(modules, makers)).to.deep.equal([]);
     expect(keptOptimized(`${modules} keepCommonShapes();`, makers)).to.deep.equal(Object.keys(makers));
-  });
-});
-
-describe("the latest sample", () => {
-  it("is kept until the next one comes", async () => {
-    const kept = (): WeakRef<object> => {
-      const sample = {};
-      keepShapesOfLatest(sample);
-      return new WeakRef(sample);
-    };
-    const [first, second] = [kept(), kept()];
-    await collectGarbage();
-    expect([first.deref(), second.deref()]).to.deep.equal([undefined, {}]);
   });
 });
 

@@ -11,8 +11,8 @@
  *   deleted above `floor` was dropped. Such rows go only with history up to `compactedRevision`, which is raised on the
  *   board first.
  *
- * The revisions of one view never go back. So a row that was read is kept until `floor` rises: it is exact at `floor`, and
- * a second read needs neither LevelDB nor a checksum.
+ * The revisions of one view never go back. So a small row that was read is kept until `floor` rises: it is exact at `floor`,
+ * and a second read needs neither LevelDB nor a checksum.
  */
 
 import { crc32 } from "node:zlib";

@@ -5,7 +5,6 @@
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { type Socket, Server as TcpServer } from "node:net";
-import { keepShapesOfLatest } from "../../../actor/shapes.ts";
 import { StartError } from "../../../errors/balsa-error.ts";
 import type { Credentials } from "../../../tls/credentials.ts";
 import type { Backend } from "../backend.ts";
@@ -42,6 +41,11 @@ export class HttpServer {
   /** Null where no connection has TLS. */
   readonly #acceptor: Acceptor | null;
   readonly #sweeper: NodeJS.Timeout;
+  /**
+   * The last exchange of the quick lane without a token. It keeps the shapes of all that a request and its connection are made
+   * of (src/actor/shapes.ts). That is little, as long as node:http does not serve the connection.
+   */
+  #sample: Exchange | undefined;
 
   constructor(backend: Backend, options: HttpOptions) {
     this.#options = options;
@@ -189,9 +193,13 @@ export class HttpServer {
 
   /** Each connection begins in the quick lane. */
   #openLanes(server: Server): void {
+    const speakHttp = takeConnections(server);
     const options: LaneOptions = {
       headerBytesMax: this.#options.headerBytesMax,
-      speakHttp: takeConnections(server),
+      speakHttp: (socket) => {
+        if (this.#sample?.request.socket === socket) this.#sample = undefined;
+        speakHttp(socket);
+      },
       onRequest: (request, response) => this.#onArrival({ request, response, awaitsContinue: false }),
     };
     server.on("connection", (socket) => {
@@ -247,8 +255,7 @@ export class HttpServer {
     if (request.url?.charCodeAt(0) !== slash && isStreamed(request)) takeAbsoluteForm(request);
     const exchange = new Exchange(request, response, performance.now(), this.#accounts);
     exchange.awaitsContinue = awaitsContinue;
-    // In the quick lane it is small, and leads to all that a request and its connection are made of.
-    if (!isStreamed(request)) keepShapesOfLatest(exchange);
+    if (!isStreamed(request) && request.headers.authorization === undefined) this.#sample = exchange;
     return exchange;
   }
 
