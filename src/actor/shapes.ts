@@ -3,7 +3,7 @@
  * What keeps optimized code while a thread rests.
  *
  * V8 optimizes a function for the shapes of the objects that it has seen, and holds these shapes only weakly. A full
- * collection that finds no object of a shape drops the shape, and all code that was compiled for it. That happens in each
+ * collection that finds no object of a shape drops the shape, and all code that was compiled for it. That can happen in any
  * rest to whatever lives only for a turn, unless a plain object literal makes it. One object that is never released keeps
  * its shape.
  */
