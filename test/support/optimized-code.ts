@@ -18,7 +18,7 @@ export function keptOptimized(setUp: string, makers: Readonly<Record<string, str
   );
   const program = `
     const load = (path) => import(new URL(path, ${JSON.stringify(new URL("../../src/", import.meta.url).href)}));
-    const turn = () => new Promise((resolve) => setTimeout(resolve));
+    const turn = () => new Promise((resolve) => setImmediate(resolve));
     function optimized(probe, make) {
       %PrepareFunctionForOptimization(probe);
       for (let count = 0; count < 20; count++) probe(make());
@@ -29,6 +29,7 @@ export function keptOptimized(setUp: string, makers: Readonly<Record<string, str
     }
     ${setUp}
     const probes = { ${probes.join(",\n")} };
+    // Immediates run in order: after the first of these, those that the makers have set are done.
     await turn();
     await turn();
     gc();
