@@ -7,6 +7,7 @@
 import { nextTick } from "node:process";
 import { isJoint, levelOf } from "../../src/raft/members/configuration.ts";
 import { clusterTime } from "../../src/raft/replication/append-own.ts";
+import { forgivingTimeouts } from "../../src/raft/set-back/inquiry.ts";
 import type { Inquiry } from "../../src/raft/set-back/inquiry-state.ts";
 import { Clients, Requests } from "./clients.ts";
 import { Cluster } from "./cluster.ts";
@@ -212,9 +213,11 @@ class Simulation {
     await this.#runTo(this.#schedule.now + calmUs);
   }
 
+  /** A node whose disk was set back may wait for former voters first, and the election may need that node. */
   get #electionUs(): number {
     const { preVote, electionTimeoutTicks } = this.#world.swarm;
-    return (preVote ? electionTimeoutsMax : unvotedTimeoutsMax) * electionTimeoutTicks * tickMs * 1000;
+    const waited = this.#cluster.isAnySetBack ? forgivingTimeouts : 0;
+    return (waited + (preVote ? electionTimeoutsMax : unvotedTimeoutsMax)) * electionTimeoutTicks * tickMs * 1000;
   }
 
   #members(): SimulatedProcess[] {

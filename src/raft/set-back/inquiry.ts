@@ -47,7 +47,7 @@ import {
 import { onWitnessRequest } from "./witness-answer.ts";
 
 /** Election timeouts that a node whose disk was set back waits for voters, former ones among them. */
-const forgivingTimeouts = 10;
+export const forgivingTimeouts = 10;
 
 /** Asks those who have not answered, once a tick. */
 export function tickInquiry(state: RaftState): void {

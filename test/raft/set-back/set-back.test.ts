@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { levelMax } from "../../../src/codec/level.ts";
 import type { Message } from "../../../src/raft/message.ts";
-import { isBeyondForgiving } from "../../../src/raft/set-back/inquiry.ts";
+import { awaitedVoters, isBeyondForgiving } from "../../../src/raft/set-back/inquiry.ts";
 import type { CoreCluster } from "../../support/core-cluster.ts";
 import type { CoreNode } from "../../support/core-node.ts";
 import { clusterOf, copyOf, ids, isAsking, noticeTicks, restart, write } from "../../support/witnesses.ts";
@@ -92,6 +92,27 @@ describe("a disk that was set back, while others are late, away or replaced", ()
     cluster.tick(120);
     expect(isAsking(c)).to.equal(false);
     expect(c.commands).to.deep.equal(["old", "new"]);
+  });
+
+  it("waits ten election timeouts for a removed voter that a lagging one still names, and then leads", () => {
+    const cluster = clusterOf();
+    const a = cluster.node("a");
+    const { electionTimeoutTicks } = a.state.options;
+    cluster.loses = ({ kind, to }) => to === "c" && !kind.startsWith("witness");
+    cluster.change("a", { steps: [{ kind: "remove", nodeId: "b" }], transition: "auto" });
+    cluster.settle();
+    cluster.node("b").crash();
+    setBack(cluster, "a", () => restart(cluster, "a"));
+    cluster.heal();
+    restart(cluster, "a");
+    cluster.tick(10 * electionTimeoutTicks - 2);
+    expect(a.state.configuration.voters).to.deep.equal(["a", "c"]);
+    expect(awaitedVoters(a.state)).to.equal("b");
+    expect(cluster.leaders.length).to.equal(0);
+    cluster.tick(3 * electionTimeoutTicks);
+    expect(cluster.leaders.map(({ id }) => id)).to.deep.equal(["a"]);
+    write(cluster, "new");
+    expect(cluster.node("c").commands).to.deep.equal(["old", "new"]);
   });
 
   it("is not taken for one when a leader has replaced the end of its log", () => {
