@@ -8,7 +8,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
-import { after, afterEach, before, describe, it } from "mocha";
+import { afterEach, beforeEach, describe, it } from "mocha";
 import { freePortRow } from "../../scripts/ports.ts";
 import { binary } from "../../src/launch/node-process.ts";
 import { makeAuthority, makeNodeCertificate } from "../support/certificates.ts";
@@ -98,20 +98,32 @@ describe("balsa cluster", function () {
   let httpPort = 0;
   let running: Running | undefined;
 
-  before(async () => {
+  beforeEach(async () => {
     directory = mkdtempSync(join(tmpdir(), "balsa-launcher-"));
-    httpPort = await freePortRow(3);
-    ports = ["--http-port", String(httpPort), "--raft-port", String(await freePortRow(3))];
+    await choosePorts();
   });
 
-  // Its nodes see it go and end too.
-  afterEach(() => running?.signal("SIGKILL"));
-  after(() => rmSync(directory, { recursive: true, force: true }));
+  afterEach(async () => {
+    await running?.insist();
+    rmSync(directory, { recursive: true, force: true });
+  });
+
+  async function choosePorts(): Promise<void> {
+    httpPort = await freePortRow(3);
+    ports = ["--http-port", String(httpPort), "--raft-port", String(await freePortRow(3))];
+  }
 
   async function start(nodes: number, ...extra: readonly string[]): Promise<Running> {
     running = new Running(["--nodes", String(nodes), "--data", join(directory, "data"), ...ports, ...extra]);
     await running.ready();
     return running;
+  }
+
+  /** Leaves the directory of a cluster that has ended, in which the key a is "kept". */
+  async function runBefore(nodes: number): Promise<void> {
+    const cluster = await start(nodes);
+    expect((await fetch(`http://127.0.0.1:${httpPort}/key/a`, { method: "PUT", body: "kept" })).status).to.equal(204);
+    expect(await cluster.end()).to.equal(0);
   }
 
   it("begins, names each node's lines, and ends all nodes at a signal with exit 0", async () => {
@@ -127,6 +139,7 @@ describe("balsa cluster", function () {
   });
 
   it("continues with more nodes, hands its config file and SIGUSR2 on to them", async () => {
+    await runBefore(1);
     const config = join(directory, "config.json");
     writeFileSync(config, JSON.stringify({ "slow-request": "0", "log-format": "pretty", endpoints: "unused" }));
     const cluster = await start(3, "--config", config);
@@ -182,6 +195,7 @@ describe("balsa cluster", function () {
   });
 
   it("continues with fewer as long as they are a majority, and says what becomes of the others", async () => {
+    await runBefore(3);
     const cluster = await start(2);
     expect(cluster.stderr).to.match(/^balsa: n3 has begun in this directory.*counts as a member that is down/m);
     expect(cluster.stderr).to.match(/^balsa: 2 nodes survive the loss of 0, as 1 does/m);
@@ -190,8 +204,8 @@ describe("balsa cluster", function () {
   });
 
   it("continues at other ports, all of them changed at once", async () => {
-    httpPort = await freePortRow(3);
-    ports = ["--http-port", String(httpPort), "--raft-port", String(await freePortRow(3))];
+    await runBefore(3);
+    await choosePorts();
     const cluster = await start(3);
     expect(await (await fetch(`http://127.0.0.1:${httpPort + 1}/key/a`)).text()).to.equal("kept");
     expect(await cluster.end()).to.equal(0);
