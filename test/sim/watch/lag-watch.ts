@@ -37,6 +37,8 @@ export class LagWatch {
   readonly #begunWith = new Map<SimulatedProcess, number>();
   /** Bytes that each process held and could not apply yet, when it was last within its bound. */
   readonly #uncommitted = new Map<SimulatedProcess, number>();
+  /** The last term in which each process led. */
+  readonly #ledTerm = new Map<SimulatedProcess, number>();
   /** The last one that each leader sent to each member. */
   readonly #sent = new Map<SimulatedProcess, Map<string, SentSnapshot>>();
 
@@ -50,6 +52,7 @@ export class LagWatch {
 
   after(process: SimulatedProcess, core: RaftState, effects: RaftActorEffects): void {
     if (core.role !== "leader") return this.#checkUnapplied(process, core);
+    this.#ledTerm.set(process, core.currentTerm);
     this.#checkSnapshots(process, core, effects);
     this.#checkAppends(process, effects);
   }
@@ -88,10 +91,12 @@ export class LagWatch {
   /**
    * Of a follower: more than the bound comes only with what was on its way, or in its log and not committed yet. Entries of
    * earlier terms do not count. All of them are committed at once, with the first of the present one.
+   * Nor do those that it appended as the leader of this term: a leader's bound is `uncommittedBytesMax`.
    */
   #checkUnapplied(process: SimulatedProcess, { currentTerm, log, options }: RaftState): void {
     const begunWith = this.#begunWith.get(process) ?? log.lastIndex;
     this.#begunWith.set(process, begunWith);
+    if (this.#ledTerm.get(process) === currentTerm) return;
     const run = log.runs.at(-1);
     const ofTerm = run?.term === currentTerm ? run.firstIndex : log.lastIndex;
     const from = Math.max(log.appliedIndex, begunWith, ofTerm);
