@@ -12,6 +12,7 @@ import { Founding } from "./founding.ts";
 import type { HeldRequest } from "./held-requests.ts";
 import { KeepAlives } from "./leases/keep-alives.ts";
 import { LevelWaits } from "./level-waits.ts";
+import { ConfigurationBarriers } from "./members/configuration-barriers.ts";
 import { Inspections } from "./members/inspections.ts";
 import { LeaderView } from "./members/leader-view.ts";
 import { Membership } from "./members/membership.ts";
@@ -71,6 +72,7 @@ export class Ingress {
   readonly #redirects: Redirects;
   readonly #levelWaits: LevelWaits;
   readonly #settingsWaits: SettingsWaits;
+  readonly #configurations: ConfigurationBarriers;
   readonly #membership: Membership;
   readonly #transfers: Transfers;
   readonly #inspections: Inspections;
@@ -103,10 +105,17 @@ export class Ingress {
     this.#redirects = new Redirects(parts);
     this.#levelWaits = new LevelWaits(parts);
     this.#settingsWaits = new SettingsWaits(parts, this.settings);
-    this.#inspections = new Inspections(parts, this.#reads);
+    const configurations = new ConfigurationBarriers(parts, this.#reads);
+    this.#configurations = configurations;
+    this.#inspections = new Inspections(parts, configurations);
     const view = new LeaderView(parts, this.#inspections);
-    this.#membership = new Membership(parts, this.#reads, view);
-    this.#transfers = new Transfers(parts, { reads: this.#reads, inspections: this.#inspections, view });
+    this.#membership = new Membership(parts, configurations, view);
+    this.#transfers = new Transfers(parts, {
+      reads: this.#reads,
+      configurations,
+      inspections: this.#inspections,
+      view,
+    });
   }
 
   /** As of the last turn. */
@@ -237,6 +246,8 @@ export class Ingress {
         return this.#reads.onRefused(message);
       case "leadershipChanged":
         return this.#onLeadershipChanged(message);
+      case "configurationShown":
+        return this.#configurations.onShown(message);
       case "inspected":
         this.#inspections.onInspected(message);
         return this.#onMembersNews();

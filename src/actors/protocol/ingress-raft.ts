@@ -49,7 +49,20 @@ export interface Inspect {
   readonly inspectId: number;
 }
 
-export type IngressToRaft = Propose | ProposeConfiguration | AskReadIndex | AskLeaseRead | TransferLeadership | Inspect;
+/** Answered by `configurationShown` once raft has heard that the state has come so far. Several may share one answer. */
+export interface ShowConfiguration {
+  readonly kind: "showConfiguration";
+  readonly appliedIndex: LogIndex;
+}
+
+export type IngressToRaft =
+  | Propose
+  | ProposeConfiguration
+  | AskReadIndex
+  | AskLeaseRead
+  | TransferLeadership
+  | Inspect
+  | ShowConfiguration;
 
 /** Appended or handed on in `term`. Once a later term has applied, what is still missing is lost for certain. */
 export interface ProposalAccepted {
@@ -89,6 +102,12 @@ export interface LeadershipChanged {
   readonly removed: boolean;
   /** The voters that have to answer before this node votes again, since its disk lacks what it once held; left out: none. */
   readonly awaited?: string;
+}
+
+/** The last `leadershipChanged` before this has every change of members up to that index. */
+export interface ConfigurationShown {
+  readonly kind: "configurationShown";
+  readonly appliedIndex: LogIndex;
 }
 
 export interface MemberProgress {
@@ -133,6 +152,7 @@ export type RaftToIngress =
   | ReadGranted
   | ReadRefused
   | LeadershipChanged
+  | ConfigurationShown
   | Inspected
   | AlarmsChanged
   | SpaceChanged;

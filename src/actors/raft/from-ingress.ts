@@ -36,6 +36,10 @@ export function onIngress(
       return step(state.core, message);
     case "inspect":
       return inspect(state, state.core, message.inspectId, effects, nowMs);
+    case "showConfiguration":
+      // Ingress asks with indices that never fall.
+      state.configurationAwaitedAt = message.appliedIndex;
+      return;
     default:
       unreachable(message);
   }
@@ -57,6 +61,9 @@ function refuse(message: IngressToRaft, effects: RaftActorEffects): void {
       effects.toIngress.push({ kind: "inspected", inspectId: message.inspectId, progress: [] });
       return;
     case "transferLeadership":
+      return;
+    case "showConfiguration":
+      // It is asked only after a read was granted.
       return;
     default:
       unreachable(message);

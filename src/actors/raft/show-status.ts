@@ -35,3 +35,10 @@ export function showStatus(state: RaftActorState, core: RaftState, effects: Raft
   state.leadingTermShown = leadingTerm;
   effects.toStore.push({ kind: "leading", leading: leadingTerm !== null, term });
 }
+
+/** After `showStatus`, so that the configuration arrives before the word that it is the one that ingress waits for. */
+export function confirmConfiguration(state: RaftActorState, { log }: RaftState, effects: RaftActorEffects): void {
+  if (state.configurationAwaitedAt === null || log.appliedIndex < state.configurationAwaitedAt) return;
+  state.configurationAwaitedAt = null;
+  effects.toIngress.push({ kind: "configurationShown", appliedIndex: log.appliedIndex });
+}

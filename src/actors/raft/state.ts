@@ -9,6 +9,7 @@ import type { RaftState } from "../../raft/state.ts";
 import {
   type Configuration,
   emptyConfiguration,
+  type LogIndex,
   type NodeId,
   type SnapshotMetadata,
   type Term,
@@ -58,6 +59,8 @@ export interface RaftActorState {
   isDeferring: boolean;
   /** What ingress was told last. */
   shown: LeadershipChanged | null;
+  /** Ingress waits to know the configuration as of this index; null: it does not wait. */
+  configurationAwaitedAt: LogIndex | null;
   /** The term in which this node leads, as the store was told; null when it does not. */
   leadingTermShown: Term | null;
   /** Null until this node leads. */
@@ -101,6 +104,7 @@ export function createRaftActor(config: RaftConfig): RaftActorState {
     accepted: [],
     isDeferring: false,
     shown: null,
+    configurationAwaitedAt: null,
     leadingTermShown: null,
     stampEnds: null,
     logBytes: 0,

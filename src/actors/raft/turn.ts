@@ -18,7 +18,7 @@ import { handOver } from "./hand-over.ts";
 import { type FromPeer, noEffects, type RaftActorEffects, type RaftActorInput, type Seen } from "./input.ts";
 import { noteLeader } from "./known-incarnation.ts";
 import { confirmFreshness, onTick } from "./on-tick.ts";
-import { showStatus } from "./show-status.ts";
+import { confirmConfiguration, showStatus } from "./show-status.ts";
 import { bootWhenOpened } from "./start-core.ts";
 import type { RaftActorState } from "./state.ts";
 
@@ -57,6 +57,7 @@ export function turn(
     effects.beginsDeferral = !state.isDeferring && hasDeferred(state.core);
     state.isDeferring = effects.beginsDeferral || (state.isDeferring && !isDeferralOver);
     showStatus(state, state.core, effects);
+    confirmConfiguration(state, state.core, effects);
   }
   if (ticked || effects.toIngress.length > 0) tellAccepted(state, effects);
   return effects;

@@ -44,6 +44,21 @@ describe("a raft actor and the state that the board shows", () => {
     expect(raft.core.configuration.voters).to.deep.equal(["n1", "n2"]);
   });
 
+  it("tells ingress that it has the configuration of an index only after it has sent that", async () => {
+    const raft = await SteppedRaft.start(snapshotAt(5));
+    const change = { steps: [{ kind: "remove", nodeId: "n3" } as const], transition: "auto" } as const;
+    await raft.hear(appendOf([{ kind: "configuration", term: 1, index: 6, time: 0, change }], 6));
+    raft.toIngress.length = 0;
+    await raft.turn({ kind: "fromIngress", message: { kind: "showConfiguration", appliedIndex: 6 } });
+    await raft.turn({ kind: "tick" });
+    expect(raft.toIngress).to.deep.equal([]);
+    await raft.turn({ kind: "fromStore", message: { kind: "applied", index: 6 } });
+    await raft.turn({ kind: "tick" });
+    const [changed, ...rest] = raft.toIngress.flat();
+    expect(changed).to.have.deep.nested.property("configuration.voters", ["n1", "n2"]);
+    expect(rest).to.deep.equal([{ kind: "configurationShown", appliedIndex: 6 }]);
+  });
+
   it("awaits word when half of what may be under way is", async () => {
     const raft = await SteppedRaft.start(snapshotAt(5));
     const bytes = raft.core.options.applyingBytesMax / 4;

@@ -6,9 +6,10 @@
 
 import type { Inspected, MemberProgress } from "../../protocol/ingress-raft.ts";
 import type { Parts } from "../parts.ts";
-import type { Barrier, ConfirmedReads } from "../reads/confirmed-reads.ts";
+import type { Barrier } from "../reads/confirmed-reads.ts";
 import type { Ticket } from "../ticket.ts";
 import type { Holder, Wait } from "../waits.ts";
+import type { ConfigurationBarriers } from "./configuration-barriers.ts";
 import { describeMembers } from "./list.ts";
 
 /** A list shows every change that was answered before it, unless this node does not catch up within this time. */
@@ -23,7 +24,7 @@ type OnProgress = (progress: readonly MemberProgress[]) => void;
 
 export class Inspections implements Holder {
   readonly #parts: Parts;
-  readonly #reads: ConfirmedReads;
+  readonly #configurations: ConfigurationBarriers;
   readonly #pending = new Set<PendingList>();
   /** Of the question under way, and of the next one. */
   #asked: readonly OnProgress[] = [];
@@ -31,9 +32,9 @@ export class Inspections implements Holder {
   #inspectId = 0;
   #underWay = false;
 
-  constructor(parts: Parts, reads: ConfirmedReads) {
+  constructor(parts: Parts, configurations: ConfigurationBarriers) {
     this.#parts = parts;
-    this.#reads = reads;
+    this.#configurations = configurations;
   }
 
   onRequest(ticket: Ticket, deadlineMs: number): void {
@@ -43,7 +44,7 @@ export class Inspections implements Holder {
     this.#pending.add(list);
     this.#parts.waits.add(list);
     if (leadership.leaderId === null || leadership.removed) this.#list(list);
-    else list.barrier = this.#reads.barrier(() => this.#list(list));
+    else list.barrier = this.#configurations.barrier(() => this.#list(list));
   }
 
   onCancelled(list: PendingList): void {

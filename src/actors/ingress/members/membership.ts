@@ -16,10 +16,11 @@ import type { ErrorCode } from "../../../errors/codes.ts";
 import type { ConfigurationStep } from "../../../raft/types.ts";
 import type { ProposalAccepted, ProposalRefused } from "../../protocol/ingress-raft.ts";
 import type { Parts } from "../parts.ts";
-import type { Barrier, ConfirmedReads } from "../reads/confirmed-reads.ts";
+import type { Barrier } from "../reads/confirmed-reads.ts";
 import type { MemberChange } from "../request.ts";
 import type { Ticket } from "../ticket.ts";
 import type { Holder, Wait } from "../waits.ts";
+import type { ConfigurationBarriers } from "./configuration-barriers.ts";
 import type { LeaderView } from "./leader-view.ts";
 import { judge, judgeAbsence, type Verdict } from "./verdict.ts";
 
@@ -28,11 +29,6 @@ const pendingChangesMax = 64;
 /** Between two attempts to propose the same change, or to move leadership away. */
 const retryMs = 100;
 const transferRepeatMs = 1_500;
-/**
- * Ticks to wait, after the state has reached a read index, until the configuration is taken for current. They come over
- * different edges: the state from the store, the configuration from raft, which hears of the state a moment later.
- */
-const settleTicks = 2;
 /**
  * Ticks between applying a change here and answering. Every member has to know of the change once it is answered. The
  * others apply it as soon as the leader tells them that it is committed, but do not report that.
@@ -45,8 +41,8 @@ interface PendingChange extends Wait {
   readonly reachMsMax: number;
   /** The wait for this node to catch up for this change. */
   barrier: Barrier | null;
-  /** Ticks since this node had last caught up for this change; null while it has not. */
-  ticksCaughtUp: number | null;
+  /** Whether that wait is over. */
+  isCaughtUp: boolean;
   /** Ticks since this node first saw that the change is done; null while it has not. */
   ticksDone: number | null;
   proposalId: number;
@@ -71,13 +67,13 @@ export interface ChangeAsk {
 
 export class Membership implements Holder {
   readonly #parts: Parts;
-  readonly #reads: ConfirmedReads;
+  readonly #configurations: ConfigurationBarriers;
   readonly #view: LeaderView;
   readonly #pending = new Set<PendingChange>();
 
-  constructor(parts: Parts, reads: ConfirmedReads, view: LeaderView) {
+  constructor(parts: Parts, configurations: ConfigurationBarriers, view: LeaderView) {
     this.#parts = parts;
-    this.#reads = reads;
+    this.#configurations = configurations;
     this.#view = view;
   }
 
@@ -92,7 +88,7 @@ export class Membership implements Holder {
       ...ask,
       admittedMs: this.#parts.node.nowMs,
       barrier: null,
-      ticksCaughtUp: null,
+      isCaughtUp: false,
       ticksDone: null,
       proposalId: 0,
       acceptedTerm: 0,
@@ -111,10 +107,11 @@ export class Membership implements Holder {
 
   /** The change is judged by what is applied here once everything is that was answered anywhere before now. */
   #catchUp(pending: PendingChange): void {
-    pending.ticksCaughtUp = null;
+    pending.isCaughtUp = false;
     pending.barrier?.cancel();
-    pending.barrier = this.#reads.barrier(() => {
-      pending.ticksCaughtUp = 0;
+    pending.barrier = this.#configurations.barrier(() => {
+      pending.isCaughtUp = true;
+      this.#advance(pending);
     });
   }
 
@@ -143,7 +140,7 @@ export class Membership implements Holder {
     pending.nextAttemptMs = this.#parts.node.nowMs + retryMs;
     if (message.reason === "lastVoter" && pending.accepted === 0) {
       this.#refuse(pending, "LAST_VOTER", "it would leave no voter");
-    } else if (pending.ticksCaughtUp !== null) {
+    } else if (pending.isCaughtUp) {
       this.#catchUp(pending);
     }
     return true;
@@ -161,7 +158,6 @@ export class Membership implements Holder {
 
   onTick(): void {
     for (const pending of this.#pending) {
-      if (pending.ticksCaughtUp !== null) pending.ticksCaughtUp++;
       if (pending.ticksDone !== null) pending.ticksDone++;
       this.#advance(pending);
     }
@@ -177,8 +173,7 @@ export class Membership implements Holder {
       this.#follow(pending, judgeAbsence(change.nodeId, pending.accepted > 0));
       return;
     }
-    if (pending.ticksCaughtUp === null || pending.ticksCaughtUp < settleTicks) return;
-    if (leadership.leaderId === null) return;
+    if (!pending.isCaughtUp || leadership.leaderId === null) return;
     const progress = this.#view.since(admittedMs);
     this.#follow(pending, judge(change, { leadership, progress, accepted: pending.accepted > 0, reachMsMax }));
   }
@@ -261,7 +256,7 @@ export class Membership implements Holder {
       this.#refuse(pending, "CONFIG_CHANGE_PENDING", "another change of members was not complete in time");
     } else if (lastRefusal === "overloaded") {
       this.#refuse(pending, "OVERLOADED", "the leader has as much to do as it takes");
-    } else if (this.#parts.node.leadership.leaderId === null || pending.ticksCaughtUp === null) {
+    } else if (this.#parts.node.leadership.leaderId === null || !pending.isCaughtUp) {
       this.#refuse(pending, "NO_LEADER", "no leader confirmed the members in time");
     } else {
       this.#refuse(pending, "TIMEOUT", "the change was not complete in time");

@@ -12,6 +12,7 @@ import type { Parts } from "../parts.ts";
 import type { Barrier, ConfirmedReads } from "../reads/confirmed-reads.ts";
 import type { Ticket } from "../ticket.ts";
 import type { Holder, Wait } from "../waits.ts";
+import type { ConfigurationBarriers } from "./configuration-barriers.ts";
 import type { Inspections } from "./inspections.ts";
 import type { LeaderView } from "./leader-view.ts";
 
@@ -45,10 +46,14 @@ interface PendingTransfer extends Wait {
   /** Members that the old leader heard. */
   alive: ReadonlySet<string>;
   takeover: Takeover | null;
+  /** The wait for the present members; null as long as the transferee is known to vote. */
+  barrier: Barrier | null;
+  isCaughtUp: boolean;
 }
 
 interface TransferParts {
   readonly reads: ConfirmedReads;
+  readonly configurations: ConfigurationBarriers;
   readonly inspections: Inspections;
   readonly view: LeaderView;
 }
@@ -56,13 +61,15 @@ interface TransferParts {
 export class Transfers implements Holder {
   readonly #parts: Parts;
   readonly #reads: ConfirmedReads;
+  readonly #configurations: ConfigurationBarriers;
   readonly #inspections: Inspections;
   readonly #view: LeaderView;
   readonly #pending = new Set<PendingTransfer>();
 
-  constructor(parts: Parts, { reads, inspections, view }: TransferParts) {
+  constructor(parts: Parts, { reads, configurations, inspections, view }: TransferParts) {
     this.#parts = parts;
     this.#reads = reads;
+    this.#configurations = configurations;
     this.#inspections = inspections;
     this.#view = view;
   }
@@ -79,6 +86,8 @@ export class Transfers implements Holder {
       healthy: true,
       alive: new Set(),
       takeover: null,
+      barrier: null,
+      isCaughtUp: false,
     };
     this.#pending.add(transfer);
     this.#parts.waits.add(transfer);
@@ -86,6 +95,7 @@ export class Transfers implements Holder {
   }
 
   onCancelled(transfer: PendingTransfer): void {
+    transfer.barrier?.cancel();
     transfer.takeover?.barrier.cancel();
     this.#pending.delete(transfer);
   }
@@ -96,20 +106,36 @@ export class Transfers implements Holder {
   }
 
   #advance(transfer: PendingTransfer): void {
-    const { out, node } = this.#parts;
+    const { node } = this.#parts;
     const { leaderId, configuration } = node.leadership;
-    const { ticket, transferee } = transfer;
+    const { transferee } = transfer;
     if (leaderId === null) return;
-    if (!Object.hasOwn(configuration.members, transferee)) {
-      this.onCancelled(transfer);
-      out.refuse(ticket, "MEMBER_NOT_FOUND", `no member is called ${transferee}`);
-    } else if (!configuration.voters.includes(transferee)) {
-      this.onCancelled(transfer);
-      out.refuse(ticket, "BAD_REQUEST", `${transferee} is a learner and cannot lead`);
+    if (!configuration.voters.includes(transferee)) {
+      if (transfer.isCaughtUp) this.#refuseNonVoter(transfer);
+      else this.#catchUp(transfer);
     } else if (leaderId === transferee) {
       this.#confirm(transfer);
     } else if (node.nowMs - transfer.askedAtMs >= repeatMs) {
       this.#ask(transfer);
+    }
+  }
+
+  /** The transferee may have become a voter by a change that another node has answered, and this one does not know yet. */
+  #catchUp(transfer: PendingTransfer): void {
+    transfer.barrier ??= this.#configurations.barrier(() => {
+      transfer.isCaughtUp = true;
+      this.#advance(transfer);
+    });
+  }
+
+  #refuseNonVoter(transfer: PendingTransfer): void {
+    const { out, node } = this.#parts;
+    const { ticket, transferee } = transfer;
+    this.onCancelled(transfer);
+    if (Object.hasOwn(node.leadership.configuration.members, transferee)) {
+      out.refuse(ticket, "BAD_REQUEST", `${transferee} is a learner and cannot lead`);
+    } else {
+      out.refuse(ticket, "MEMBER_NOT_FOUND", `no member is called ${transferee}`);
     }
   }
 

@@ -47,13 +47,18 @@ class Change {
     return this.#turn({ kind: "store", messages: [message] });
   }
 
-  /** Grants every read index that was asked for. */
+  /** Grants every read index that was asked for; the configuration is still to be shown. */
   grant(): Effects {
     const messages: RaftToIngress[] = [];
     for (let readId = 1; readId <= this.#lastReadId; readId++) {
       messages.push({ kind: "readGranted", readId, readIndex: 0 });
     }
     return this.hear(...messages);
+  }
+
+  /** Raft says that ingress has the configuration as of all that is applied. */
+  show(): Effects {
+    return this.hear({ kind: "configurationShown", appliedIndex: 9 });
   }
 
   /** Ticks, and what was asked of raft for members meanwhile. */
@@ -86,47 +91,47 @@ describe("ingress: a node that joins", () => {
   it("is proposed once this node has caught up", () => {
     const join = new Change();
     expect(proposed(...join.tick(10))).to.deep.equal([]);
-    expect(proposed(join.grant(), ...join.tick(1))).to.deep.equal([]);
-    expect(proposed(...join.tick(10))).to.deep.equal([1]);
+    expect(proposed(join.grant(), ...join.tick(10))).to.deep.equal([]);
+    expect(proposed(join.show(), ...join.tick(10))).to.deep.equal([1]);
   });
 
   it("is not proposed again on a configuration that is older than the loss of the first proposal", () => {
     const join = new Change();
     join.grant();
-    join.tick(2);
+    join.show();
     join.hear({ kind: "proposalAccepted", proposalId: 1, term: 1 });
     // The store is first to tell that a later term has begun; the promoted member comes by the edge to raft.
     expect(proposed(join.apply(2), ...join.tick(10)), "before it has caught up again").to.deep.equal([]);
-    expect(proposed(join.grant(), ...join.tick(1))).to.deep.equal([]);
+    expect(proposed(join.grant(), ...join.tick(10))).to.deep.equal([]);
     const effects = join.hear(leadership(2, { n1, n4 }));
-    expect(proposed(effects, ...join.tick(10))).to.deep.equal([]);
+    expect(proposed(effects, join.show(), ...join.tick(10))).to.deep.equal([]);
   });
 
   it("is proposed again when the configuration does not show it after all", () => {
     const join = new Change();
     join.grant();
-    join.tick(2);
+    join.show();
     join.hear({ kind: "proposalAccepted", proposalId: 1, term: 1 });
     join.apply(2);
     join.tick(4);
     join.grant();
-    expect(proposed(...join.tick(10))).to.deep.equal([2]);
+    expect(proposed(join.show(), ...join.tick(10))).to.deep.equal([2]);
   });
 
   it("is not proposed again after a refusal either, before this node has caught up", () => {
     const join = new Change();
     join.grant();
-    join.tick(2);
+    join.show();
     join.hear({ kind: "proposalRefused", proposalId: 1, reason: "configurationPending" });
     expect(proposed(...join.tick(10))).to.deep.equal([]);
     join.grant();
-    expect(proposed(...join.tick(10))).to.deep.equal([2]);
+    expect(proposed(join.show(), ...join.tick(10))).to.deep.equal([2]);
   });
 
   it("is answered when the others have had time to apply it as well", () => {
     const join = new Change();
     join.grant();
-    join.tick(2);
+    join.show();
     join.hear({ kind: "proposalAccepted", proposalId: 1, term: 1 });
     expect(answers(join.hear(leadership(1, { n1, n4 })), ...join.tick(1))).to.deep.equal([]);
     expect(answers(...join.tick(1))).to.have.length(1);
@@ -203,7 +208,7 @@ describe("ingress: a voter that is removed", () => {
     const removal = new Change({ kind: "remove", nodeId: "n1" }, led);
     const alive = { id: "n2", matchIndex: 9, healthy: true };
     removal.grant();
-    const asked = removal.tick(3).flatMap(({ toRaft }) => toRaft);
+    const asked = removal.show().toRaft;
     const inspect = asked.find((message) => message.kind === "inspect");
     if (inspect?.kind !== "inspect") throw new RangeError("the leader's view is asked for");
     const seen = removal.hear({ kind: "inspected", inspectId: inspect.inspectId, progress: [alive] });

@@ -195,6 +195,8 @@ export class FakeNode {
         this.leaderId = message.transferee;
         this.term++;
         return this.tellLeadership();
+      case "showConfiguration":
+        return this.toIngress({ kind: "configurationShown", appliedIndex: message.appliedIndex });
       case "inspect":
         return this.toIngress({
           kind: "inspected",
