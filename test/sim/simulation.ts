@@ -163,9 +163,12 @@ class Simulation {
 
   /** One voter may stay down for good, provided that no change of members is under way which counts on it. */
   #staysDown(): string | null {
+    return this.#areMembersChanged ? null : (this.#drawLost()?.lost.id ?? null);
+  }
+
+  get #areMembersChanged(): boolean {
     const { faults } = this.#world.swarm;
-    const areChanged = (["churn", "jointChange", "replace"] as const).some((name) => faults.has(name));
-    return areChanged ? null : (this.#drawLost()?.lost.id ?? null);
+    return (["churn", "jointChange", "replace"] as const).some((name) => faults.has(name));
   }
 
   /**
@@ -216,7 +219,7 @@ class Simulation {
   /** A node whose disk was set back may wait for former voters first, and the election may need that node. */
   get #electionUs(): number {
     const { preVote, electionTimeoutTicks } = this.#world.swarm;
-    const waited = this.#cluster.isAnySetBack ? forgivingTimeouts : 0;
+    const waited = this.#cluster.isAnySetBack && this.#areMembersChanged ? forgivingTimeouts : 0;
     return (waited + (preVote ? electionTimeoutsMax : unvotedTimeoutsMax)) * electionTimeoutTicks * tickMs * 1000;
   }
 
