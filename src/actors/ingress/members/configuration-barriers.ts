@@ -11,6 +11,9 @@ import type { ConfigurationShown } from "../../protocol/ingress-raft.ts";
 import type { Parts } from "../parts.ts";
 import type { Barrier, ConfirmedReads } from "../reads/confirmed-reads.ts";
 
+/** A request that changes nothing waits no longer than this. Then it is answered by what this node knows. */
+export const catchUpMsMax = 1_000;
+
 interface AwaitedConfiguration {
   readonly appliedIndex: LogIndex;
   readonly onReached: () => void;

@@ -9,11 +9,8 @@ import type { Parts } from "../parts.ts";
 import type { Barrier } from "../reads/confirmed-reads.ts";
 import type { Ticket } from "../ticket.ts";
 import type { Holder, Wait } from "../waits.ts";
-import type { ConfigurationBarriers } from "./configuration-barriers.ts";
+import { type ConfigurationBarriers, catchUpMsMax } from "./configuration-barriers.ts";
 import { describeMembers } from "./list.ts";
-
-/** A list shows every change that was answered before it, unless this node does not catch up within this time. */
-const catchUpMsMax = 1_000;
 
 interface PendingList extends Wait {
   readonly catchUpByMs: number;

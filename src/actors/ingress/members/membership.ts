@@ -183,9 +183,8 @@ export class Membership implements Holder {
     switch (verdict.kind) {
       case "done":
         pending.ticksDone ??= 0;
-        // What was so before the request has spread already.
-        if (pending.accepted > 0 && pending.ticksDone < spreadTicks && this.#parts.node.nowMs < pending.deadlineMs)
-          return;
+        // Also what this request did not propose may have been applied only just now.
+        if (pending.ticksDone < spreadTicks && this.#parts.node.nowMs < pending.deadlineMs) return;
         this.onCancelled(pending);
         this.#parts.out.answer(pending.ticket, {
           kind: "done",

@@ -12,7 +12,7 @@ import type { Parts } from "../parts.ts";
 import type { Barrier, ConfirmedReads } from "../reads/confirmed-reads.ts";
 import type { Ticket } from "../ticket.ts";
 import type { Holder, Wait } from "../waits.ts";
-import type { ConfigurationBarriers } from "./configuration-barriers.ts";
+import { type ConfigurationBarriers, catchUpMsMax } from "./configuration-barriers.ts";
 import type { Inspections } from "./inspections.ts";
 import type { LeaderView } from "./leader-view.ts";
 
@@ -111,8 +111,8 @@ export class Transfers implements Holder {
     const { transferee } = transfer;
     if (leaderId === null) return;
     if (!configuration.voters.includes(transferee)) {
-      if (transfer.isCaughtUp) this.#refuseNonVoter(transfer);
-      else this.#catchUp(transfer);
+      if (this.#mayKnowMore(transfer)) this.#catchUp(transfer);
+      else this.#refuseNonVoter(transfer);
     } else if (leaderId === transferee) {
       this.#confirm(transfer);
     } else if (node.nowMs - transfer.askedAtMs >= repeatMs) {
@@ -121,6 +121,11 @@ export class Transfers implements Holder {
   }
 
   /** The transferee may have become a voter by a change that another node has answered, and this one does not know yet. */
+  #mayKnowMore({ isCaughtUp, admittedMs, deadlineMs }: PendingTransfer): boolean {
+    const { nowMs, leadership } = this.#parts.node;
+    return !isCaughtUp && !leadership.removed && nowMs < Math.min(admittedMs + catchUpMsMax, deadlineMs);
+  }
+
   #catchUp(transfer: PendingTransfer): void {
     transfer.barrier ??= this.#configurations.barrier(() => {
       transfer.isCaughtUp = true;

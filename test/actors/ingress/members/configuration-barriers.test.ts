@@ -17,6 +17,7 @@ const joinThird = {
   change: { kind: "join", member: { nodeId: "n3", ...members.n3, joinsAs: "voter" } },
   reachMsMax: 5_000,
 } as const;
+const unknownFourth = { kind: "refused", code: "MEMBER_NOT_FOUND", detail: "no member is called n4" };
 
 type Voters = readonly (keyof typeof members)[];
 
@@ -26,10 +27,10 @@ class Lagging {
   readonly asked: IngressToRaft[] = [];
   readonly outcomes: Effects["answers"][number]["outcome"][] = [];
 
-  constructor(before: Voters, request: IngressRequest) {
+  constructor(before: Voters, request: IngressRequest, timeoutMs = 5_000) {
     this.stepper.lead();
     this.show(before, 0);
-    this.turn(store(applied(1, changeIndex)), this.stepper.ask(request, 5_000));
+    this.turn(store(applied(1, changeIndex)), this.stepper.ask(request, timeoutMs));
   }
 
   show(voters: Voters, appliedIndex: number): void {
@@ -105,9 +106,35 @@ describe("ingress: a change of members that the store has applied, and raft has 
   it("leaves a transfer to somebody unknown refused, once raft has told", () => {
     const node = new Lagging(withoutThird, { kind: "transfer", nodeId: "n4" });
     node.show(all, changeIndex);
-    expect(node.outcomes).to.deep.equal([
-      { kind: "refused", code: "MEMBER_NOT_FOUND", detail: "no member is called n4" },
-    ]);
+    expect(node.outcomes).to.deep.equal([unknownFourth]);
+  });
+
+  for (const [timeoutMs, ticks] of [
+    [5_000, 20],
+    [200, 4],
+  ] as const) {
+    it(`is waited for by a transfer with a timeout of ${timeoutMs} ms for ${ticks} ticks, then the id is unknown`, () => {
+      const node = new Lagging(withoutThird, { kind: "transfer", nodeId: "n4" }, timeoutMs);
+      node.tick(ticks - 1);
+      expect(node.outcomes).to.deep.equal([]);
+      node.tick(1);
+      expect(node.outcomes).to.deep.equal([unknownFourth]);
+    });
+  }
+
+  it("is not waited for by a transfer at a node that was removed", () => {
+    const node = new Lagging(withoutThird, { kind: "transfer", nodeId: "n4" });
+    node.turn(raft({ ...leadership(1, "n2"), removed: true }));
+    expect(node.outcomes).to.deep.equal([unknownFourth]);
+  });
+
+  it("has time to reach the others before a join that finds it done is answered", () => {
+    const node = new Lagging(withoutThird, joinThird);
+    node.show(all, changeIndex);
+    node.tick(1);
+    expect(node.outcomes).to.deep.equal([]);
+    node.tick(1);
+    expect(node.outcomes[0]).to.include({ kind: "done", created: false });
   });
 
   it("is not waited for by a request whose client has gone", () => {
