@@ -24,6 +24,7 @@ import { isUpToDate, learnCommitted } from "../election/vote.ts";
 import { lastEntryId } from "../log/log.ts";
 import { termAt } from "../log/term-runs.ts";
 import { isHardStateDurable } from "../log/writes.ts";
+import { speaksFor } from "../members/incarnation.ts";
 import { majorityVote, quorumVote } from "../members/quorum.ts";
 import { hasUnappliedChange } from "../members/unapplied-change.ts";
 import type { Message, Voter, WitnessMessage, WitnessNotice, WitnessResponse } from "../message.ts";
@@ -66,11 +67,11 @@ function askOthers(state: RaftState, inquiry: Inquiry | null): void {
   // With a floor, it is as good as a disk that holds all up to there.
   const lastIndex = Math.max(log.lastIndex, floor?.index ?? 0);
   const isSetBack = inquiry.setBack !== null;
-  const asked = new Set(otherVoters(state, inquiry).map(({ nodeId }) => nodeId));
+  const asked = unanswered(state, inquiry);
+  const by = inquiry.setBack?.by ?? id;
   // An old copy may name nobody else.
-  if (inquiry.setBack !== null && inquiry.setBack.by !== id) asked.add(inquiry.setBack.by);
+  if (by !== id && !inquiry.answers.has(by)) asked.add(by);
   for (const to of asked) {
-    if (inquiry.answers.has(to)) continue;
     send(state, { kind: "witnessRequest", from: id, to, term, lastIndex, start, startsBefore, isSetBack });
   }
 }
@@ -79,8 +80,16 @@ function askOthers(state: RaftState, inquiry: Inquiry | null): void {
 export function awaitedVoters(state: RaftState): string {
   const { inquiry } = state;
   if (inquiry === null || inquiry.setBack === null) return "";
-  const missing = otherVoters(state, inquiry).filter(({ nodeId }) => !inquiry.answers.has(nodeId));
-  return missing.map(({ nodeId }) => nodeId).join(", ");
+  return [...unanswered(state, inquiry)].join(", ");
+}
+
+/** A disk that was set back needs the answer of each voter's own directory: another process may have answered for the id. */
+function unanswered(state: RaftState, inquiry: Inquiry): Set<NodeId> {
+  const missing = otherVoters(state, inquiry).filter(({ nodeId, incarnation }) => {
+    const answer = inquiry.answers.get(nodeId);
+    return answer === undefined || (inquiry.setBack !== null && answer.incarnation !== incarnation);
+  });
+  return new Set(missing.map(({ nodeId }) => nodeId));
 }
 
 /** Ends the inquiry as soon as enough is known. Once a turn. */
@@ -98,10 +107,7 @@ export function continueInquiry(state: RaftState): void {
     return endInquiry(state);
   }
   const others = otherVoters(state, inquiry);
-  const haveAnswered = others.every(({ nodeId, incarnation }) => {
-    return inquiry.answers.get(nodeId)?.incarnation === incarnation;
-  });
-  if (others.length === 0 || !haveAnswered) return;
+  if (others.length === 0 || unanswered(state, inquiry).size > 0) return;
   if (others.every((voter) => inquiry.told.has(nameOf(voter)))) return forgiveLoss(state, inquiry);
   const told = new Set(others.map(nameOf));
   beginAnew(state, { ...createInquiry(), setBack: inquiry.setBack, told, isForPresent: inquiry.isForPresent });
@@ -135,7 +141,7 @@ export function onWitnessMessage(state: RaftState, message: WitnessMessage, inca
 
 function onWitnessResponse(state: RaftState, response: WitnessResponse, incarnation: string): void {
   const { inquiry, start } = state;
-  const { from, term, last, holdsLess, reach, startKnown, voters } = response;
+  const { from, holdsLess, reach, startKnown } = response;
   if (response.token !== start.token) return;
   if (inquiry === null) return onLateResponse(state, response, incarnation);
   if (inquiry.isForgiven) return;
@@ -148,6 +154,18 @@ function onWitnessResponse(state: RaftState, response: WitnessResponse, incarnat
     return takeOver(state, startKnown);
   }
   if (inquiry.setBack !== null) takeOver(state, startKnown);
+  keepAnswer(state, inquiry, response, incarnation);
+}
+
+/**
+ * The old process of a replaced member may run on. It has heard nothing since, so its answer counts for no quorum. Another
+ * directory than the one known here counts only if its log reaches as far: then it may be the member by a change that this
+ * node lacks. A disk that was set back waits for no quorum but for each voter by name, so it keeps every answer.
+ */
+function keepAnswer(state: RaftState, inquiry: Inquiry, response: WitnessResponse, incarnation: string): void {
+  const { from, term, last, voters } = response;
+  const isOther = incarnation !== "" && !speaksFor(state, from, incarnation);
+  if (isOther && inquiry.setBack === null && !isUpToDate(last, lastEntryId(state.log))) return;
   inquiry.answers.set(from, { term, last, incarnation, voters });
 }
 
@@ -163,8 +181,8 @@ function takeOver(state: RaftState, startKnown: Start | null): void {
  */
 function onLateResponse(state: RaftState, response: WitnessResponse, incarnation: string): void {
   const { lateInquiry, floor, currentTerm, log, startsBefore } = state;
-  const { from, term, last, holdsLess, reach, startKnown, voters } = response;
-  lateInquiry?.answers.set(from, { term, last, incarnation, voters });
+  const { from, holdsLess, reach, startKnown } = response;
+  if (lateInquiry !== null) keepAnswer(state, lateInquiry, response, incarnation);
   if (!holdsLess || floor !== null) return;
   if (isStartForgotten(startKnown, startsBefore) || isBehind({ term: currentTerm, index: log.lastIndex }, reach))
     noticeLoss(state, from, reach);

@@ -6,7 +6,7 @@ import { awaitedVoters, isBeyondForgiving } from "../../../src/raft/set-back/inq
 import type { CoreCluster } from "../../support/core-cluster.ts";
 import type { CoreNode } from "../../support/core-node.ts";
 import { clusterOf, copyOf, ids, isAsking, noticeTicks, restart, write } from "../../support/witnesses.ts";
-import { addVoter, crashAll, expectEverywhere, setBack } from "./support.ts";
+import { addVoter, crashAll, expectEverywhere, runAs, setBack } from "./support.ts";
 
 /** The leader a is cut off with entries of its own; then it hears that another one leads, and gets none of its entries. */
 function replaceLeader(cluster: CoreCluster): CoreNode {
@@ -113,6 +113,42 @@ describe("a disk that was set back, while others are late, away or replaced", ()
     expect(cluster.leaders.map(({ id }) => id)).to.deep.equal(["a"]);
     write(cluster, "new");
     expect(cluster.node("c").commands).to.deep.equal(["old", "new"]);
+  });
+
+  it("is not vouched for by the old process of a replaced member, and asks on until the member answers", () => {
+    const cluster = clusterOf();
+    const b = cluster.node("b");
+    const old = copyOf(b);
+    write(cluster, "after the old process has left");
+    const c = setBack(cluster, "c", () => {
+      write(cluster, "new");
+      cluster.tick(noticeTicks);
+    });
+    crashAll(cluster);
+    const own = b.disk;
+    runAs(b, "replaced", old);
+    restart(cluster, "c");
+    cluster.tick(3);
+    expect(isAsking(c), "no member has answered").to.equal(true);
+    runAs(b, "b", own);
+    cluster.tick(2);
+    expect(c.state.inquiry?.setBack?.by).to.equal("b");
+  });
+
+  it("asks again under an id where another directory than the voter's has answered", () => {
+    const cluster = clusterOf();
+    const b = cluster.node("b");
+    const c = setBack(cluster, "c", () => write(cluster, "new"));
+    const own = b.disk;
+    runAs(b, "other", copyOf(b));
+    restart(cluster, "c");
+    cluster.tick(3);
+    expect(c.state.inquiry?.answers.get("b")?.incarnation).to.equal("other");
+    expect(awaitedVoters(c.state)).to.equal("b");
+    runAs(b, "b", own);
+    cluster.tick(5);
+    expect(isAsking(c)).to.equal(false);
+    expect(c.commands).to.deep.equal(["old", "new"]);
   });
 
   it("is not taken for one when a leader has replaced the end of its log", () => {

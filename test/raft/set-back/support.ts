@@ -6,7 +6,7 @@
 import { expect } from "chai";
 import type { Configuration } from "../../../src/raft/types.ts";
 import type { CoreCluster } from "../../support/core-cluster.ts";
-import { type CoreNode, memberOf } from "../../support/core-node.ts";
+import { type CoreDisk, type CoreNode, memberOf } from "../../support/core-node.ts";
 import { copyOf } from "../../support/witnesses.ts";
 
 /** Ends a node after `meanwhile`, and leaves it the disk that it had before. */
@@ -17,6 +17,14 @@ export function setBack(cluster: CoreCluster, id: string, meanwhile: () => void)
   node.crash();
   node.disk = copy;
   return node;
+}
+
+/** Another process takes the node's id, on that directory. */
+export function runAs(node: CoreNode, incarnation: string, disk: CoreDisk): void {
+  node.crash();
+  node.options = { ...node.options, incarnation };
+  node.disk = disk;
+  node.restart();
 }
 
 export function crashAll(cluster: CoreCluster): void {
