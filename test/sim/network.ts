@@ -4,7 +4,7 @@
  * from a stranger by the receiver; a link is one direction between two processes, and is made anew when it breaks.
  */
 
-import { expectedIncarnation } from "../../src/actors/raft/known-incarnation.ts";
+import { expectedIncarnation, hearsLeader } from "../../src/actors/raft/known-incarnation.ts";
 import { decodeUntrusted, encodePooled } from "../../src/codec/codec.ts";
 import { levelOf } from "../../src/raft/members/configuration.ts";
 import { isRoutine } from "../../src/raft/replication/routine.ts";
@@ -242,7 +242,7 @@ export class Network {
     const isOwn = expected === "" || own === from;
     if (!isOwn) this.#world.coverage.sometimes("a replaced node spoke under its id");
     const isOwnHeard = own !== undefined && own.process !== null && !this.isCut(own.id, machine.id);
-    const isWelcome = isOwn || (!isOwnHeard && (raft.core?.leaderId ?? null) === null);
+    const isWelcome = isOwn || (!isOwnHeard && !hearsLeader(raft));
     if (isWelcome) this.#noteHeard(by, from);
     return isWelcome || (this.#world.stormy && this.#random.chance(0.5));
   }

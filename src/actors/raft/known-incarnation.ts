@@ -21,6 +21,15 @@ export function expectedIncarnation(state: RaftActorState, nodeId: NodeId): stri
     : incarnationOf(core.configuration, nodeId);
 }
 
+/**
+ * While this is false, the members may have changed without this node, and other directories are let in. A node that must
+ * not campaign, such as a learner, goes on naming a leader that is long silent. So it is not enough that it names one.
+ */
+export function hearsLeader({ core }: RaftActorState): boolean {
+  if (core === null || core.leaderId === null) return false;
+  return core.role === "leader" || core.electionElapsedTicks < core.randomizedTimeoutTicks;
+}
+
 /** Remembers who spoke as the present leader; called when the core has taken the message. */
 export function noteLeader(state: RaftActorState, { message, incarnation }: FromPeer): void {
   const { core } = state;

@@ -25,7 +25,7 @@ import { mayWait } from "./from-log.ts";
 import { HeartbeatGauge } from "./heartbeat-gauge.ts";
 import { deferralMs, type RaftActorEffects, type RaftActorInput, type Seen } from "./input.ts";
 import { InquiryNews } from "./inquiry-news.ts";
-import { expectedIncarnation } from "./known-incarnation.ts";
+import { expectedIncarnation, hearsLeader } from "./known-incarnation.ts";
 import { showOnBoard } from "./show-on-board.ts";
 import { SnapshotTraffic } from "./snapshot-traffic.ts";
 import { SpaceNews } from "./space-news.ts";
@@ -91,7 +91,7 @@ export class RaftRunner {
         onUnreachable: (peer) => this.#pump.push({ kind: "peerUnreachable", peer }),
         expectedIncarnation: (nodeId) => expectedIncarnation(this.#state, nodeId),
         clusterLevel: () => levelOf(this.#state.core?.configuration ?? emptyConfiguration),
-        hearsLeader: () => (this.#state.core?.leaderId ?? null) !== null,
+        hearsLeader: () => hearsLeader(this.#state),
         onSnapshotChunk: (from, message, offset, bytes, last) =>
           this.#snapshots.store({ from, snapshot: message.snapshot, offset, bytes, last }),
         onLog: (level, message, fields) => supervisor.log(level, message, fields),
