@@ -23,6 +23,8 @@ const notFetched =
 interface Outcome {
   readonly code: unknown;
   readonly output: string;
+  /** Whether it was ended because its time was up. The code does not tell: npm catches the signal and exits with 1. */
+  readonly isLate: boolean;
 }
 
 function run(directory: string, command: string, timeout: number): Promise<Outcome> {
@@ -31,7 +33,7 @@ function run(directory: string, command: string, timeout: number): Promise<Outco
   return new Promise((resolve) => {
     execFile(program, args, options, (error, stdout, stderr) => {
       const code = error === null ? 0 : (error.code ?? error.signal);
-      resolve({ code, output: `${stdout}${stderr}` });
+      resolve({ code, output: `${stdout}${stderr}`, isLate: error?.killed === true });
     });
   });
 }
@@ -74,8 +76,8 @@ describe("the examples of docs/testing.md", () => {
     const late = `${command}: not done within the ${fetchMsMax / 1_000} s for all runners`;
     if (left <= 0) return late;
     const quick = "--prefer-offline --no-audit --no-fund --loglevel=error --fetch-retries=0";
-    const { code, output } = await run(directory, `${command} ${quick}`, left);
-    if (code === "SIGTERM") return late;
+    const { code, output, isLate } = await run(directory, `${command} ${quick}`, left);
+    if (isLate) return late;
     const [reason] = notFetched.exec(output) ?? [];
     if (reason !== undefined) return `${command}: ${reason}`;
     expect(code, output).to.equal(0);
