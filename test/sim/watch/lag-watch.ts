@@ -37,6 +37,8 @@ export class LagWatch {
   readonly #begunWith = new Map<SimulatedProcess, number>();
   /** Bytes that each process held and could not apply yet, when it was last within its bound. */
   readonly #uncommitted = new Map<SimulatedProcess, number>();
+  /** What each process took its log to weigh at first: the size of its files, with all that they hold besides entries. */
+  readonly #bytesAtStart = new Map<SimulatedProcess, number>();
   /** The last term in which each process led. */
   readonly #ledTerm = new Map<SimulatedProcess, number>();
   /** The last one that each leader sent to each member. */
@@ -51,6 +53,7 @@ export class LagWatch {
   }
 
   after(process: SimulatedProcess, core: RaftState, effects: RaftActorEffects): void {
+    if (!this.#bytesAtStart.has(process)) this.#bytesAtStart.set(process, core.log.weight.at(-1)?.bytes ?? 0);
     if (core.role !== "leader") return this.#checkUnapplied(process, core);
     this.#ledTerm.set(process, core.currentTerm);
     this.#checkSnapshots(process, core, effects);
@@ -147,7 +150,8 @@ export class LagWatch {
       const matchIndex = progress.find(({ id }) => id === to)?.matchIndex ?? 0;
       if (before?.term !== term || matchIndex < before.lastIncludedIndex) continue;
       const missing = this.#ledger.bytesBetween(matchIndex, lastIncludedIndex);
-      this.#world.check(roughly * missing > options.laggardBytesMax, "Members catch up with the log", () => {
+      const weighedMax = roughly * missing + (this.#bytesAtStart.get(process) ?? 0);
+      this.#world.check(weighedMax > options.laggardBytesMax, "Members catch up with the log", () => {
         return `${process.id} sends ${to} the snapshot up to ${lastIncludedIndex} after that up to ${before.lastIncludedIndex}, for ${missing} bytes`;
       });
     }
