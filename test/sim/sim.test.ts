@@ -8,23 +8,24 @@ import { simulate } from "./simulation.ts";
 
 /** Fresh ones each time: what fails once is run again by its number. */
 const freshSeeds = 200;
-/** Three times what they take on a busy core. */
-const freshSeedsMsMax = 100_000;
 
-describe("simulated clusters", () => {
-  it("keep every invariant, whatever goes wrong, and come right afterwards", async function () {
-    this.timeout(120_000);
+describe("simulated clusters", function () {
+  // A seed is bounded in simulated time, and one may cost fifty times another. No real timer fires while seeds run, so a
+  // timeout would end no hang: it would only fail a slow machine afterwards.
+  this.timeout(0);
+
+  it("keep every invariant, whatever goes wrong, and come right afterwards", async () => {
     const firstSeed = Date.now() % 2 ** 31;
     process.stdout.write(`      first seed ${firstSeed}\n`);
     const { failure, coverage, seeds } = await runCampaign({
       firstSeed,
       seeds: freshSeeds,
-      wallMsMax: freshSeedsMsMax,
+      wallMsMax: Number.POSITIVE_INFINITY,
       repeatEvery: 20,
       onProgress: () => undefined,
     });
     expect(failure, `npm run sim -- --seed ${failure?.seed ?? 0}`).to.equal(null);
-    expect(seeds, "seeds run in time").to.equal(freshSeeds);
+    expect(seeds, "seeds run").to.equal(freshSeeds);
     expect(coverage.missing()).to.have.lengthOf.below(3);
   });
 
