@@ -8,7 +8,7 @@ import type { RaftConfig } from "../../src/actors/protocol/config.ts";
 import type { RaftActorEffects } from "../../src/actors/raft/input.ts";
 import { StorageError } from "../../src/errors/balsa-error.ts";
 import { levelOf } from "../../src/raft/members/configuration.ts";
-import { isBeyondForgiving } from "../../src/raft/set-back/inquiry.ts";
+import { isBeyondForgiving } from "../../src/raft/set-back/awaited.ts";
 import type { RaftState } from "../../src/raft/state.ts";
 import type { Configuration, Member } from "../../src/raft/types.ts";
 import type { PeerMessage } from "../../src/transport/message-parser.ts";

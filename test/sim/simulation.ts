@@ -7,7 +7,7 @@
 import { nextTick } from "node:process";
 import { isJoint, levelOf } from "../../src/raft/members/configuration.ts";
 import { clusterTime } from "../../src/raft/replication/append-own.ts";
-import { forgivingTimeouts } from "../../src/raft/set-back/inquiry.ts";
+import { forgivingTimeouts } from "../../src/raft/set-back/awaited.ts";
 import type { Inquiry } from "../../src/raft/set-back/inquiry-state.ts";
 import { Clients, Requests } from "./clients.ts";
 import { Cluster } from "./cluster.ts";

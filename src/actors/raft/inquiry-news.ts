@@ -5,7 +5,7 @@
 
 import type { Supervisor } from "../../actor/context.ts";
 import { LostDataError } from "../../errors/balsa-error.ts";
-import { isBeyondForgiving } from "../../raft/set-back/inquiry.ts";
+import { isBeyondForgiving } from "../../raft/set-back/awaited.ts";
 import type { RaftState } from "../../raft/state.ts";
 
 export class InquiryNews {

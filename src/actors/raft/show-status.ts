@@ -3,7 +3,7 @@
  * Who leads and who belongs, told to those who want to know when it changes.
  */
 
-import { awaitedVoters } from "../../raft/set-back/inquiry.ts";
+import { awaitedVoters } from "../../raft/set-back/awaited.ts";
 import type { RaftState } from "../../raft/state.ts";
 import { statusOf } from "../../raft/status.ts";
 import { onLeadershipChanged } from "./comparison.ts";

@@ -17,7 +17,7 @@
  * All are asked twice. Until a leader is told, it counts on what the node has forgotten, and may commit entries that another
  * voter gets only after its answer. The second answers come after all that.
  *
- * If that does not come about, its cluster refills it as a new member (`isBeyondForgiving`).
+ * If that does not come about, its cluster refills it as a new member (`awaited.ts`).
  */
 
 import { isUpToDate, learnCommitted } from "../election/vote.ts";
@@ -25,17 +25,17 @@ import { lastEntryId } from "../log/log.ts";
 import { termAt } from "../log/term-runs.ts";
 import { isHardStateDurable } from "../log/writes.ts";
 import { speaksFor } from "../members/incarnation.ts";
-import { majorityVote, quorumVote } from "../members/quorum.ts";
 import { hasUnappliedChange } from "../members/unapplied-change.ts";
-import type { Message, Voter, WitnessMessage, WitnessNotice, WitnessResponse } from "../message.ts";
+import type { Message, WitnessMessage, WitnessNotice, WitnessResponse } from "../message.ts";
 import { endOf, note } from "../note.ts";
 import { drawBelow } from "../random.ts";
 import { send } from "../replication/send.ts";
 import { becomeFollower } from "../role.ts";
 import type { RaftState } from "../state.ts";
 import type { NodeId } from "../types.ts";
-import { type Answer, createInquiry, type Inquiry } from "./inquiry-state.ts";
-import { nameOf, votersOf } from "./voters-known.ts";
+import { forgivingTimeouts, hasQuorumAnswered, otherVoters, unanswered } from "./awaited.ts";
+import { createInquiry, type Inquiry } from "./inquiry-state.ts";
+import { nameOf } from "./voters-known.ts";
 import {
   areWitnesses,
   isBehind,
@@ -46,9 +46,6 @@ import {
   type Start,
 } from "./witness.ts";
 import { onWitnessRequest } from "./witness-answer.ts";
-
-/** Election timeouts that a node whose disk was set back waits for voters, former ones among them. */
-export const forgivingTimeouts = 10;
 
 /** Asks those who have not answered, once a tick. */
 export function tickInquiry(state: RaftState): void {
@@ -74,22 +71,6 @@ function askOthers(state: RaftState, inquiry: Inquiry | null): void {
   for (const to of asked) {
     send(state, { kind: "witnessRequest", from: id, to, term, lastIndex, start, startsBefore, isSetBack });
   }
-}
-
-/** Who has yet to answer a node whose disk lacks what it once held, in words; empty when it waits for nobody. */
-export function awaitedVoters(state: RaftState): string {
-  const { inquiry } = state;
-  if (inquiry === null || inquiry.setBack === null) return "";
-  return [...unanswered(state, inquiry)].join(", ");
-}
-
-/** A disk that was set back needs the answer of each voter's own directory: another process may have answered for the id. */
-function unanswered(state: RaftState, inquiry: Inquiry): Set<NodeId> {
-  const missing = otherVoters(state, inquiry).filter(({ nodeId, incarnation }) => {
-    const answer = inquiry.answers.get(nodeId);
-    return answer === undefined || (inquiry.setBack !== null && answer.incarnation !== incarnation);
-  });
-  return new Set(missing.map(({ nodeId }) => nodeId));
 }
 
 /** Ends the inquiry as soon as enough is known. Once a turn. */
@@ -230,31 +211,6 @@ export function dropFloor(state: RaftState): void {
   state.isWitnessChanged = true;
 }
 
-/**
- * Has this node waited long enough for voters that may never come back? Then it is better refilled, provided that the
- * others can do without it.
- */
-export function isBeyondForgiving(state: RaftState): boolean {
-  const { inquiry, options } = state;
-  if (inquiry === null || inquiry.setBack === null || inquiry.isForgiven) return false;
-  // The next start has to know that neither log nor state is to be kept.
-  if (inquiry.isWrong) return inquiry.noticeId === 0;
-  if (inquiry.waitedTicks < forgivingTimeouts * options.electionTimeoutTicks) return false;
-  const answered = new Map([...inquiry.answers.keys()].map((nodeId) => [nodeId, true]));
-  const voters = presentVoters(state, inquiry).map(({ nodeId }) => nodeId);
-  return !areWitnesses(state) || majorityVote(voters, answered) === "won";
-}
-
-/** Of the voters that this node knows, or of those that another one knows: it may have become one by a change it lacks. */
-function hasQuorumAnswered({ id, configuration }: RaftState, { answers }: Inquiry): boolean {
-  const answered = new Map([id, ...answers.keys()].map((nodeId) => [nodeId, true]));
-  if (quorumVote(configuration, answered) === "won") return true;
-  return [...answers.values()].some(({ voters }) => {
-    const ids = new Set(voters.map(({ nodeId }) => nodeId));
-    return ids.has(id) && majorityVote([...ids], answered) === "won";
-  });
-}
-
 function endInquiry(state: RaftState): void {
   state.inquiry = null;
   state.electionElapsedTicks = 0;
@@ -272,25 +228,6 @@ function forgiveLoss(state: RaftState, inquiry: Inquiry): void {
   state.votedFor ??= state.id;
   if (state.floor === null || isUpToDate(floor, state.floor)) state.floor = floor;
   inquiry.isForgiven = true;
-}
-
-/**
- * All who may vote by what this node and those that have answered know, itself left out. Some may have been removed long ago:
- * they are not waited for without end.
- */
-function otherVoters(state: RaftState, inquiry: Inquiry): readonly Voter[] {
-  if (inquiry.isForPresent) return presentVoters(state, inquiry).filter(({ nodeId }) => nodeId !== state.id);
-  const named = new Map<string, Voter>();
-  for (const voter of votersOf(state)) named.set(nameOf(voter), voter);
-  for (const answer of inquiry.answers.values()) for (const voter of answer.voters) named.set(nameOf(voter), voter);
-  return [...named.values()].filter(({ nodeId }) => nodeId !== state.id);
-}
-
-/** By the longest log, which holds every change of members that is committed. */
-function presentVoters(state: RaftState, { answers }: Inquiry): readonly Voter[] {
-  let longest: Pick<Answer, "last" | "voters"> = { last: lastEntryId(state.log), voters: votersOf(state) };
-  for (const answer of answers.values()) if (isUpToDate(answer.last, longest.last)) longest = answer;
-  return longest.voters;
 }
 
 /** Only then is it known who is to be asked. */

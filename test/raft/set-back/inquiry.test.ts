@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { isBeyondForgiving } from "../../../src/raft/set-back/inquiry.ts";
+import { isBeyondForgiving } from "../../../src/raft/set-back/awaited.ts";
 import { clusterOf, copyOf, ids, isAsking, noticeTicks, restart, write } from "../../support/witnesses.ts";
 import { crashAll, expectEverywhere, setBack } from "./support.ts";
 

@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { levelMax } from "../../../src/codec/level.ts";
 import type { Message } from "../../../src/raft/message.ts";
-import { awaitedVoters, isBeyondForgiving } from "../../../src/raft/set-back/inquiry.ts";
+import { awaitedVoters, isBeyondForgiving } from "../../../src/raft/set-back/awaited.ts";
 import type { CoreCluster } from "../../support/core-cluster.ts";
 import type { CoreNode } from "../../support/core-node.ts";
 import { clusterOf, copyOf, ids, isAsking, noticeTicks, restart, write } from "../../support/witnesses.ts";

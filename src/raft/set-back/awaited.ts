@@ -1,0 +1,77 @@
+/**
+ * @module
+ * Whose answers a node that has started waits for (`inquiry.ts`), and for how long.
+ */
+
+import { isUpToDate } from "../election/vote.ts";
+import { lastEntryId } from "../log/log.ts";
+import { majorityVote, quorumVote } from "../members/quorum.ts";
+import type { Voter } from "../message.ts";
+import type { RaftState } from "../state.ts";
+import type { NodeId } from "../types.ts";
+import type { Answer, Inquiry } from "./inquiry-state.ts";
+import { nameOf, votersOf } from "./voters-known.ts";
+import { areWitnesses } from "./witness.ts";
+
+/** Election timeouts that a node whose disk was set back waits for voters, former ones among them. */
+export const forgivingTimeouts = 10;
+
+/** Of the voters that this node knows, or of those that another one knows: it may have become one by a change it lacks. */
+export function hasQuorumAnswered({ id, configuration }: RaftState, { answers }: Inquiry): boolean {
+  const answered = new Map([id, ...answers.keys()].map((nodeId) => [nodeId, true]));
+  if (quorumVote(configuration, answered) === "won") return true;
+  return [...answers.values()].some(({ voters }) => {
+    const ids = new Set(voters.map(({ nodeId }) => nodeId));
+    return ids.has(id) && majorityVote([...ids], answered) === "won";
+  });
+}
+
+/** Who has yet to answer a node whose disk lacks what it once held, in words; empty when it waits for nobody. */
+export function awaitedVoters(state: RaftState): string {
+  const { inquiry } = state;
+  if (inquiry === null || inquiry.setBack === null) return "";
+  return [...unanswered(state, inquiry)].join(", ");
+}
+
+/** A disk that was set back needs the answer of each voter's own directory: another process may have answered for the id. */
+export function unanswered(state: RaftState, inquiry: Inquiry): Set<NodeId> {
+  const missing = otherVoters(state, inquiry).filter(({ nodeId, incarnation }) => {
+    const answer = inquiry.answers.get(nodeId);
+    return answer === undefined || (inquiry.setBack !== null && answer.incarnation !== incarnation);
+  });
+  return new Set(missing.map(({ nodeId }) => nodeId));
+}
+
+/**
+ * Has this node waited long enough for voters that may never come back? Then it is better refilled, provided that the
+ * others can do without it.
+ */
+export function isBeyondForgiving(state: RaftState): boolean {
+  const { inquiry, options } = state;
+  if (inquiry === null || inquiry.setBack === null || inquiry.isForgiven) return false;
+  // The next start has to know that neither log nor state is to be kept.
+  if (inquiry.isWrong) return inquiry.noticeId === 0;
+  if (inquiry.waitedTicks < forgivingTimeouts * options.electionTimeoutTicks) return false;
+  const answered = new Map([...inquiry.answers.keys()].map((nodeId) => [nodeId, true]));
+  const voters = presentVoters(state, inquiry).map(({ nodeId }) => nodeId);
+  return !areWitnesses(state) || majorityVote(voters, answered) === "won";
+}
+
+/**
+ * All who may vote by what this node and those that have answered know, itself left out. Some may have been removed long ago:
+ * they are not waited for without end.
+ */
+export function otherVoters(state: RaftState, inquiry: Inquiry): readonly Voter[] {
+  if (inquiry.isForPresent) return presentVoters(state, inquiry).filter(({ nodeId }) => nodeId !== state.id);
+  const named = new Map<string, Voter>();
+  for (const voter of votersOf(state)) named.set(nameOf(voter), voter);
+  for (const answer of inquiry.answers.values()) for (const voter of answer.voters) named.set(nameOf(voter), voter);
+  return [...named.values()].filter(({ nodeId }) => nodeId !== state.id);
+}
+
+/** By the longest log, which holds every change of members that is committed. */
+function presentVoters(state: RaftState, { answers }: Inquiry): readonly Voter[] {
+  let longest: Pick<Answer, "last" | "voters"> = { last: lastEntryId(state.log), voters: votersOf(state) };
+  for (const answer of answers.values()) if (isUpToDate(answer.last, longest.last)) longest = answer;
+  return longest.voters;
+}
