@@ -93,8 +93,8 @@ const members: readonly PlantedBug[] = [
   {
     name: "a second change begins before the first is applied: the promotion of a learner",
     file: "raft/members/membership",
-    text: "if (configuration.learners.length === 0 || isChangePending(state))",
-    replacement: "if (configuration.learners.length === 0 || !hasCommittedInTerm(state))",
+    text: "if (step !== null && !isChangePending(state))",
+    replacement: "if (step !== null && hasCommittedInTerm(state))",
   },
   {
     name: "old membership after a snapshot: in what goes to the state with the next change",

@@ -6,7 +6,7 @@
 import { levelMax } from "../../src/codec/level.ts";
 import type { RaftOptions } from "../../src/raft/options.ts";
 import { CoreCluster } from "./core-cluster.ts";
-import { type CoreDisk, type CoreNode, configurationOf } from "./core-node.ts";
+import { type CoreDisk, type CoreNode, configurationOf, memberOf } from "./core-node.ts";
 
 export const ids: readonly string[] = ["a", "b", "c"];
 /** A leader tells how far its followers are in less than so many ticks. */
@@ -19,15 +19,29 @@ export function clusterOf(
   options: Partial<RaftOptions> = {},
 ): CoreCluster {
   const cluster = new CoreCluster(nodes, { ...options, levelMax: level }, { ...configurationOf(nodes), level });
+  giveDirectories(cluster);
+  cluster.elect("a");
+  write(cluster, "old");
+  return cluster;
+}
+
+/** The configuration does not name these voters' directories: an older release has promoted them. */
+export function clusterWithUnnamed(...unnamed: readonly string[]): CoreCluster {
+  const configuration = configurationOf(ids);
+  const members = { ...configuration.members };
+  for (const id of unnamed) members[id] = { ...memberOf(id), incarnation: "" };
+  const cluster = new CoreCluster(ids, { levelMax }, { ...configuration, members });
+  giveDirectories(cluster);
+  return cluster;
+}
+
+function giveDirectories(cluster: CoreCluster): void {
   for (const node of cluster.nodes) {
     node.crash();
     node.options = { ...node.options, incarnation: node.id };
     node.disk.witness = null;
     node.restart();
   }
-  cluster.elect("a");
-  write(cluster, "old");
-  return cluster;
 }
 
 export function write(cluster: CoreCluster, text: string): void {

@@ -12,7 +12,7 @@ import { sendDueAppends } from "../replication/replication.ts";
 import { send } from "../replication/send.ts";
 import { becomeFollower } from "../role.ts";
 import type { RaftState } from "../state.ts";
-import type { Configuration, ConfigurationChange, ConfigurationStep, LogIndex } from "../types.ts";
+import type { Configuration, ConfigurationChange, ConfigurationStep, LogIndex, NodeId } from "../types.ts";
 import { changed, incarnationOf, isJoint, isVoter, memberIds, refusalOf } from "./configuration.ts";
 import { nextLevel } from "./level.ts";
 
@@ -54,7 +54,10 @@ export function changeRefusal(state: RaftState, change: ConfigurationChange): Pr
   return refusalOf(state.configuration, change);
 }
 
-/** Leaves a joint configuration, raises the level, or promotes a learner that has caught up: one change at the most. */
+/**
+ * Leaves a joint configuration, raises the level, names a voter's directory, or promotes a learner that has caught up: one
+ * change at the most.
+ */
 export function changeByItself(state: RaftState): void {
   if (state.role !== "leader" || state.transferee !== null || state.leavingIndex > 0) return;
   const { configuration } = state;
@@ -68,9 +71,8 @@ export function changeByItself(state: RaftState): void {
   if (level !== null && !isChangePending(state)) {
     return appendConfiguration(state, { steps: [], transition: "auto", level });
   }
-  if (configuration.learners.length === 0 || isChangePending(state)) return;
-  const promotion = nextPromotion(state);
-  if (promotion !== null) appendConfiguration(state, { steps: [promotion], transition: "auto" });
+  const step = nextNaming(state) ?? nextPromotion(state);
+  if (step !== null && !isChangePending(state)) appendConfiguration(state, { steps: [step], transition: "auto" });
 }
 
 /**
@@ -79,6 +81,27 @@ export function changeByItself(state: RaftState): void {
  */
 function isChangePending(state: RaftState): boolean {
   return state.pendingConfigurationIndex > state.log.appliedIndex || !hasCommittedInTerm(state);
+}
+
+/**
+ * The first voter whose directory the configuration does not name, and that can keep up with the log. Nobody remembers what
+ * such a disk held, so an old copy of it would vote. Older releases could promote a member without naming its directory.
+ */
+function nextNaming(state: RaftState): ConfigurationStep | null {
+  for (const nodeId of state.configuration.voters) {
+    const member = state.configuration.members[nodeId];
+    if (member === undefined || member.incarnation !== "") continue;
+    const incarnation = directoryThatKeepsUp(state, nodeId);
+    if (incarnation !== "") return { kind: "update", nodeId, member: { ...member, incarnation } };
+  }
+  return null;
+}
+
+/** Empty when the member does not keep up, or has not said which directory it runs on. */
+function directoryThatKeepsUp(state: RaftState, nodeId: NodeId): string {
+  if (nodeId === state.id) return state.options.incarnation ?? "";
+  const progress = progressOfMember(state, nodeId);
+  return progress !== undefined && hasCaughtUp(state, progress) ? progress.incarnation : "";
 }
 
 /** The first learner that is meant to vote and can keep up with the log (dissertation §4.2.1). */

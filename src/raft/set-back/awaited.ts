@@ -33,11 +33,15 @@ export function awaitedVoters(state: RaftState): string {
   return [...unanswered(state, inquiry)].join(", ");
 }
 
-/** A disk that was set back needs the answer of each voter's own directory: another process may have answered for the id. */
+/**
+ * A disk that was set back needs the answer of each voter's own directory: another process may have answered for the id.
+ * Where the configuration names no directory, any counts, as it does for votes.
+ */
 export function unanswered(state: RaftState, inquiry: Inquiry): Set<NodeId> {
   const missing = otherVoters(state, inquiry).filter(({ nodeId, incarnation }) => {
     const answer = inquiry.answers.get(nodeId);
-    return answer === undefined || (inquiry.setBack !== null && answer.incarnation !== incarnation);
+    if (answer === undefined) return true;
+    return inquiry.setBack !== null && incarnation !== "" && answer.incarnation !== incarnation;
   });
   return new Set(missing.map(({ nodeId }) => nodeId));
 }

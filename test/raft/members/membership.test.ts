@@ -6,6 +6,7 @@ import { progressOfMember } from "../../../src/raft/replication/commit.ts";
 import type { Member } from "../../../src/raft/types.ts";
 import { CoreCluster } from "../../support/core-cluster.ts";
 import { type CoreNode, configurationOf, memberOf } from "../../support/core-node.ts";
+import { clusterWithUnnamed, restart } from "../../support/witnesses.ts";
 
 const window = { messagesMax: 4, bytesMax: 100 };
 
@@ -54,6 +55,30 @@ describe("a change of members that takes effect", () => {
     expect(more.map(({ id }) => id)).to.deep.equal(["b", "c"]);
     expect(more[0]).to.equal(known[1]);
     expect(more[1]).to.include({ nextIndex: 1 });
+  });
+});
+
+describe("a voter whose directory the configuration does not name", () => {
+  const named = { a: memberOf("a"), b: memberOf("b"), c: memberOf("c") };
+
+  it("is named by the leader, with one change each, and so is the leader itself", () => {
+    const cluster = clusterWithUnnamed("a", "c");
+    const a = cluster.elect("a");
+    cluster.tick(5);
+    for (const { id, state } of cluster.nodes) expect(state.configuration.members, id).to.deep.equal(named);
+    expect(a.state.log.lastIndex, "the term's first entry, and two changes").to.equal(3);
+  });
+
+  it("is named only once it follows the log, and holds up nobody else", () => {
+    const cluster = clusterWithUnnamed("b", "c");
+    cluster.node("b").crash();
+    const a = cluster.elect("a");
+    cluster.tick(5);
+    expect(a.state.configuration.members).to.deep.equal({ ...named, b: { ...named.b, incarnation: "" } });
+    expect(a.state.log.lastIndex).to.equal(2);
+    restart(cluster, "b");
+    cluster.tick(5);
+    expect(a.state.configuration.members).to.deep.equal(named);
   });
 });
 

@@ -1,7 +1,16 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { isBeyondForgiving } from "../../../src/raft/set-back/awaited.ts";
-import { clusterOf, copyOf, ids, isAsking, noticeTicks, restart, write } from "../../support/witnesses.ts";
+import { awaitedVoters, isBeyondForgiving } from "../../../src/raft/set-back/awaited.ts";
+import {
+  clusterOf,
+  clusterWithUnnamed,
+  copyOf,
+  ids,
+  isAsking,
+  noticeTicks,
+  restart,
+  write,
+} from "../../support/witnesses.ts";
 import { crashAll, expectEverywhere, setBack } from "./support.ts";
 
 describe("a node that starts", () => {
@@ -163,6 +172,35 @@ describe("a node whose disk was set back", () => {
     cluster.tick(5);
     expect(isAsking(c)).to.equal(false);
     expect(c.commands).to.deep.equal(["old", "new"]);
+  });
+
+  it("is noticed also if the configuration did not name its directory at first", () => {
+    const cluster = clusterWithUnnamed("c");
+    cluster.elect("a");
+    cluster.tick(2);
+    const c = setBack(cluster, "c", () => {
+      write(cluster, "new");
+      cluster.tick(noticeTicks);
+    });
+    cluster.node("a").crash();
+    restart(cluster, "c");
+    expect(c.state.inquiry?.setBack?.by).to.equal("b");
+  });
+
+  it("takes the answer of a voter whose directory the configuration does not name yet", () => {
+    const cluster = clusterWithUnnamed("b");
+    cluster.loses = ({ kind, to }) => to === "b" && !kind.startsWith("witness");
+    cluster.elect("a");
+    const c = setBack(cluster, "c", () => write(cluster, "new"));
+    cluster.node("b").crash();
+    restart(cluster, "c");
+    cluster.tick(3);
+    expect(awaitedVoters(c.state), "it is waited for like any other").to.equal("b");
+    restart(cluster, "b");
+    cluster.tick(3);
+    expect(c.state.configuration.members["b"]?.incarnation).to.equal("");
+    expect(isAsking(c)).to.equal(false);
+    expect(c.commands).to.deep.equal(["new"]);
   });
 
   it("is refilled when a voter stays away, but only if the others can do without it", () => {
