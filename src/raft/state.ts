@@ -314,7 +314,7 @@ export function createRaft(options: RaftOptions, boot: RaftBoot): RaftState {
     pace: noPace(),
     stall: noStall(),
     lease: createLease(options, currentTerm),
-    // A directory that has never held anything has forgotten nothing.
+    // A directory that holds nothing knows nobody to ask.
     inquiry: boot.witness === undefined || currentTerm === 0 ? null : firstInquiry(options.id, boot),
     ...createWitness(boot.witness),
     writes: {

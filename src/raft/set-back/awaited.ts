@@ -33,17 +33,18 @@ export function awaitedVoters(state: RaftState): string {
   return [...unanswered(state, inquiry)].join(", ");
 }
 
-/**
- * A disk that was set back needs the answer of each voter's own directory: another process may have answered for the id.
- * Where the configuration names no directory, any counts, as it does for votes.
- */
+/** A disk that was set back needs the answer of each voter's own directory. */
 export function unanswered(state: RaftState, inquiry: Inquiry): Set<NodeId> {
-  const missing = otherVoters(state, inquiry).filter(({ nodeId, incarnation }) => {
-    const answer = inquiry.answers.get(nodeId);
-    if (answer === undefined) return true;
-    return inquiry.setBack !== null && incarnation !== "" && answer.incarnation !== incarnation;
+  const missing = otherVoters(state, inquiry).filter((voter) => {
+    return inquiry.setBack === null ? !inquiry.answers.has(voter.nodeId) : !hasAnsweredItself(inquiry, voter);
   });
   return new Set(missing.map(({ nodeId }) => nodeId));
+}
+
+/** Another process may have answered for the id. Where the configuration names no directory, any counts, as for votes. */
+function hasAnsweredItself({ answers }: Inquiry, { nodeId, incarnation }: Voter): boolean {
+  const answer = answers.get(nodeId);
+  return answer !== undefined && (incarnation === "" || answer.incarnation === incarnation);
 }
 
 /**
@@ -56,9 +57,10 @@ export function isBeyondForgiving(state: RaftState): boolean {
   // The next start has to know that neither log nor state is to be kept.
   if (inquiry.isWrong) return inquiry.noticeId === 0;
   if (inquiry.waitedTicks < forgivingTimeouts * options.electionTimeoutTicks) return false;
-  const answered = new Map([...inquiry.answers.keys()].map((nodeId) => [nodeId, true]));
-  const voters = presentVoters(state, inquiry).map(({ nodeId }) => nodeId);
-  return !areWitnesses(state) || majorityVote(voters, answered) === "won";
+  // An id that is named twice counts once, for its later directory.
+  const voters = presentVoters(state, inquiry);
+  const answered = new Map(voters.map((voter) => [voter.nodeId, hasAnsweredItself(inquiry, voter)]));
+  return !areWitnesses(state) || majorityVote([...answered.keys()], answered) === "won";
 }
 
 /**

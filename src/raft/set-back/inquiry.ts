@@ -141,7 +141,7 @@ function onWitnessResponse(state: RaftState, response: WitnessResponse, incarnat
 /**
  * The old process of a replaced member may run on. It has heard nothing since, so its answer counts for no quorum. Another
  * directory than the one known here counts only if its log reaches as far: then it may be the member by a change that this
- * node lacks. A disk that was set back waits for no quorum but for each voter by name, so it keeps every answer.
+ * node lacks. A disk that was set back counts each voter by its directory (`awaited.ts`), so it keeps every answer.
  */
 function keepAnswer(state: RaftState, inquiry: Inquiry, response: WitnessResponse, incarnation: string): void {
   const { from, term, last, voters } = response;

@@ -76,7 +76,12 @@ describe("a voter whose directory the configuration does not name", () => {
     cluster.tick(5);
     expect(a.state.configuration.members).to.deep.equal({ ...named, b: { ...named.b, incarnation: "" } });
     expect(a.state.log.lastIndex).to.equal(2);
+    cluster.loses = ({ kind, to }) => to === "b" && kind === "appendEntriesRequest";
     restart(cluster, "b");
+    cluster.tick(5);
+    expect(progressOfMember(a.state, "b")?.incarnation, "it answers heartbeats").to.equal("b");
+    expect(a.state.log.lastIndex, "and has no entries").to.equal(2);
+    cluster.heal();
     cluster.tick(5);
     expect(a.state.configuration.members).to.deep.equal(named);
   });

@@ -135,6 +135,33 @@ describe("a disk that was set back, while others are late, away or replaced", ()
     expect(c.state.inquiry?.setBack?.by).to.equal("b");
   });
 
+  it("is not refilled on the word of a replaced process: the others could not do without it", () => {
+    const cluster = clusterOf();
+    const b = cluster.node("b");
+    const old = copyOf(b);
+    write(cluster, "after the old process has left");
+    const c = setBack(cluster, "c", () => {
+      write(cluster, "new");
+      cluster.tick(noticeTicks);
+    });
+    crashAll(cluster);
+    runAs(b, "replaced", old);
+    restart(cluster, "a", "c");
+    cluster.tick(120);
+    expect(c.state.inquiry?.answers.get("b")?.incarnation, "its answer is kept").to.equal("replaced");
+    expect(c.state.inquiry?.isForPresent, "the time for waiting is over").to.equal(true);
+    expect(isBeyondForgiving(c.state)).to.equal(false);
+  });
+
+  it("counts another directory whose log reaches as far: it may be the member by a change that this node lacks", () => {
+    const cluster = clusterOf();
+    const b = cluster.node("b");
+    crashAll(cluster);
+    runAs(b, "successor", copyOf(b));
+    restart(cluster, "c");
+    expect(isAsking(cluster.node("c"))).to.equal(false);
+  });
+
   it("asks again under an id where another directory than the voter's has answered", () => {
     const cluster = clusterOf();
     const b = cluster.node("b");
