@@ -143,7 +143,7 @@ describe("a cluster inside a program", () => {
       await (await cluster.restart(leader.id)).ready();
       expect(textOf(await cluster.node(leader.id).client.get("after"))).to.equal(actor);
     }
-  });
+  }).timeout(60_000); // Four elections and four restarts.
 
   it("starts none or all, and refuses sizes that make no sense", async () => {
     expect(await failureOf(startCluster({ nodes: 0 }))).to.be.instanceOf(RangeError);
