@@ -41,6 +41,20 @@ export function unanswered(state: RaftState, inquiry: Inquiry): Set<NodeId> {
   return new Set(missing.map(({ nodeId }) => nodeId));
 }
 
+/**
+ * Who is asked at this tick. A disk that was set back asks all anew once an election timeout: an answer may name voters that
+ * have been removed since, or whose removal its sender had yet to apply.
+ */
+export function askedNow(state: RaftState, inquiry: Inquiry): Set<NodeId> {
+  const { setBack, answers, waitedTicks, isForgiven } = inquiry;
+  const asked = unanswered(state, inquiry);
+  if (setBack === null) return asked;
+  // An old copy may name nobody else.
+  if (setBack.by !== state.id && !answers.has(setBack.by)) asked.add(setBack.by);
+  const areAnswersOld = !isForgiven && waitedTicks % state.options.electionTimeoutTicks === 0;
+  return areAnswersOld ? new Set([...asked, ...answers.keys()]) : asked;
+}
+
 /** Another process may have answered for the id. Where the configuration names no directory, any counts, as for votes. */
 function hasAnsweredItself({ answers }: Inquiry, { nodeId, incarnation }: Voter): boolean {
   const answer = answers.get(nodeId);

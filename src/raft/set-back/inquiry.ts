@@ -33,7 +33,7 @@ import { send } from "../replication/send.ts";
 import { becomeFollower } from "../role.ts";
 import type { RaftState } from "../state.ts";
 import type { NodeId } from "../types.ts";
-import { forgivingTimeouts, hasQuorumAnswered, otherVoters, unanswered } from "./awaited.ts";
+import { askedNow, forgivingTimeouts, hasQuorumAnswered, otherVoters, unanswered } from "./awaited.ts";
 import { createInquiry, type Inquiry } from "./inquiry-state.ts";
 import { nameOf } from "./voters-known.ts";
 import {
@@ -64,11 +64,7 @@ function askOthers(state: RaftState, inquiry: Inquiry | null): void {
   // With a floor, it is as good as a disk that holds all up to there.
   const lastIndex = Math.max(log.lastIndex, floor?.index ?? 0);
   const isSetBack = inquiry.setBack !== null;
-  const asked = unanswered(state, inquiry);
-  const by = inquiry.setBack?.by ?? id;
-  // An old copy may name nobody else.
-  if (by !== id && !inquiry.answers.has(by)) asked.add(by);
-  for (const to of asked) {
+  for (const to of askedNow(state, inquiry)) {
     send(state, { kind: "witnessRequest", from: id, to, term, lastIndex, start, startsBefore, isSetBack });
   }
 }

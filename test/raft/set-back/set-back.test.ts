@@ -153,6 +153,23 @@ describe("a disk that was set back, while others are late, away or replaced", ()
     expect(isBeyondForgiving(c.state)).to.equal(false);
   });
 
+  it("does not wait for ever for a voter that was removed after the others had answered", () => {
+    const cluster = clusterOf();
+    const c = setBack(cluster, "c", () => write(cluster, "new"));
+    cluster.loses = ({ from, to }) => from === "b" && to === "c";
+    restart(cluster, "c");
+    cluster.tick(2);
+    expect(awaitedVoters(c.state)).to.equal("b");
+    cluster.change("a", { steps: [{ kind: "remove", nodeId: "b" }], transition: "auto" });
+    cluster.settle();
+    expect(cluster.node("a").state.configuration.voters, "a needs c from now on").to.deep.equal(["a", "c"]);
+    cluster.node("b").crash();
+    cluster.tick(150);
+    expect(isAsking(c)).to.equal(false);
+    expect(cluster.leaders).to.have.length(1);
+    expect(c.commands).to.deep.equal(["old", "new"]);
+  });
+
   it("counts another directory whose log reaches as far: it may be the member by a change that this node lacks", () => {
     const cluster = clusterOf();
     const b = cluster.node("b");
