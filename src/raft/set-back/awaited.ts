@@ -15,6 +15,8 @@ import { areWitnesses } from "./witness.ts";
 
 /** Election timeouts that a node whose disk was set back waits for voters, former ones among them. */
 export const forgivingTimeouts = 10;
+/** Election timeouts for which it believes what another node said of itself. It asks anew in each. */
+const recentTimeouts = 3;
 
 /** Of the voters that this node knows, or of those that another one knows: it may have become one by a change it lacks. */
 export function hasQuorumAnswered({ id, configuration }: RaftState, { answers }: Inquiry): boolean {
@@ -73,8 +75,17 @@ export function isBeyondForgiving(state: RaftState): boolean {
   if (inquiry.waitedTicks < forgivingTimeouts * options.electionTimeoutTicks) return false;
   // An id that is named twice counts once, for its later directory.
   const voters = presentVoters(state, inquiry);
-  const answered = new Map(voters.map((voter) => [voter.nodeId, hasAnsweredItself(inquiry, voter)]));
-  return !areWitnesses(state) || majorityVote([...answered.keys()], answered) === "won";
+  const able = new Map(voters.map((voter) => [voter.nodeId, canGoOn(state, inquiry, voter)]));
+  return !areWitnesses(state) || majorityVote([...able.keys()], able) === "won";
+}
+
+/** Is that voter there, and can it vote? One that was set back too cannot, and may leave to be refilled at the same time. */
+function canGoOn({ options }: RaftState, inquiry: Inquiry, voter: Voter): boolean {
+  const answer = inquiry.answers.get(voter.nodeId);
+  if (answer === undefined || !hasAnsweredItself(inquiry, voter)) return false;
+  const recentFrom = inquiry.waitedTicks - recentTimeouts * options.electionTimeoutTicks;
+  const setBackAt = inquiry.othersSetBack.get(nameOf({ ...voter, incarnation: answer.incarnation }));
+  return answer.atTick >= recentFrom && (setBackAt === undefined || setBackAt < recentFrom);
 }
 
 /**

@@ -14,11 +14,15 @@ export interface Answer {
   readonly last: EntryId;
   readonly incarnation: string;
   readonly voters: readonly Voter[];
+  /** When it came, by `waitedTicks`. */
+  readonly atTick: number;
 }
 
 export interface Inquiry {
   /** By who gave them. */
   readonly answers: Map<NodeId, Answer>;
+  /** When others last said that their own disks were set back, by their names and by `waitedTicks`. */
+  readonly othersSetBack: Map<string, number>;
   /** Who remembers that this disk held more, and what; null: nobody has said so. */
   setBack: { readonly by: NodeId; readonly reach: Reach } | null;
   /** Does the log hold committed entries that the cluster does not have (`contradiction.ts`)? No answer mends that. */
@@ -38,7 +42,7 @@ export interface Inquiry {
 }
 
 export function createInquiry(): Inquiry {
-  const none = { answers: new Map(), setBack: null, told: new Set<string>() };
+  const none = { answers: new Map(), othersSetBack: new Map(), setBack: null, told: new Set<string>() };
   return { ...none, isWrong: false, noticeId: 0, isForgiven: false, recordId: 0, waitedTicks: 0, isForPresent: false };
 }
 

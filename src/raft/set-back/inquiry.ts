@@ -47,7 +47,7 @@ import {
 } from "./witness.ts";
 import { onWitnessRequest } from "./witness-answer.ts";
 
-/** Asks those who have not answered, once a tick. */
+/** Once a tick: asks those whose answers are missing or old. */
 export function tickInquiry(state: RaftState): void {
   const { inquiry, options, leaderId } = state;
   if (leaderId !== null) state.lateInquiry = null;
@@ -137,13 +137,16 @@ function onWitnessResponse(state: RaftState, response: WitnessResponse, incarnat
 /**
  * The old process of a replaced member may run on. It has heard nothing since, so its answer counts for no quorum. Another
  * directory than the one known here counts only if its log reaches as far: then it may be the member by a change that this
- * node lacks. A disk that was set back counts each voter by its directory (`awaited.ts`), so it keeps every answer.
+ * node lacks. A disk that was set back counts each voter by its directory (`awaited.ts`), so it keeps any answer, but
+ * none in place of one that counts.
  */
 function keepAnswer(state: RaftState, inquiry: Inquiry, response: WitnessResponse, incarnation: string): void {
   const { from, term, last, voters } = response;
   const isOther = incarnation !== "" && !speaksFor(state, from, incarnation);
   if (isOther && inquiry.setBack === null && !isUpToDate(last, lastEntryId(state.log))) return;
-  inquiry.answers.set(from, { term, last, incarnation, voters });
+  const kept = inquiry.answers.get(from);
+  if (kept !== undefined && kept.incarnation !== incarnation && !unanswered(state, inquiry).has(from)) return;
+  inquiry.answers.set(from, { term, last, incarnation, voters, atTick: inquiry.waitedTicks });
 }
 
 /** Once this disk is forgiven, it is no sign of a loss any more that somebody remembers a start that it does not know. */

@@ -11,13 +11,14 @@ import { createProgress, makeDue } from "../replication/progress.ts";
 import { send } from "../replication/send.ts";
 import type { RaftState } from "../state.ts";
 import type { NodeId } from "../types.ts";
-import { votersOf } from "./voters-known.ts";
+import { nameOf, votersOf } from "./voters-known.ts";
 import { isBehind, isStartForgotten, learnReach, remember, type Start, witnessedOf } from "./witness.ts";
 
 /** Answers a node that has started; whoever it is, so that it can go on. */
 export function onWitnessRequest(state: RaftState, request: WitnessRequest, incarnation: string): void {
-  const { id, currentTerm: term, log } = state;
+  const { id, currentTerm: term, log, inquiry } = state;
   const { from, start, startsBefore } = request;
+  if (request.isSetBack) inquiry?.othersSetBack.set(nameOf({ nodeId: from, incarnation }), inquiry.waitedTicks);
   // It does not know all changes in its log yet, and will be asked again.
   if (state.bootScan !== null) return;
   const reach = { term: request.term, index: request.lastIndex };

@@ -170,6 +170,57 @@ describe("a disk that was set back, while others are late, away or replaced", ()
     expect(c.commands).to.deep.equal(["old", "new"]);
   });
 
+  it("keeps a voter's answer when another directory answers the repeated question", () => {
+    const cluster = clusterOf();
+    const b = cluster.node("b");
+    const old = copyOf(b);
+    const c = setBack(cluster, "c", () => write(cluster, "new"));
+    cluster.loses = ({ from, to }) => from === "a" && to === "c" && (c.state.inquiry?.told.size ?? 0) > 0;
+    restart(cluster, "c");
+    cluster.tick(3);
+    expect(awaitedVoters(c.state), "b has given its second answer").to.equal("a");
+    runAs(b, "replaced", old);
+    cluster.tick(12);
+    expect(c.state.inquiry?.answers.get("b")?.incarnation).to.equal("b");
+    cluster.heal();
+    cluster.tick(60);
+    expect(isAsking(c)).to.equal(false);
+    expect(c.commands).to.deep.equal(["old", "new"]);
+  });
+
+  it("is not refilled on the word of others that were set back: all of them would leave", () => {
+    const cluster = clusterOf(["a", "b", "c", "d", "e"]);
+    const copied = ["b", "c", "d"].map((id) => ({ node: cluster.node(id), disk: copyOf(cluster.node(id)) }));
+    write(cluster, "new");
+    cluster.tick(noticeTicks);
+    crashAll(cluster);
+    for (const { node, disk } of copied) node.disk = disk;
+    restart(cluster, "a", "b", "c", "d");
+    for (let tick = 0; tick < 150; tick += 1) {
+      cluster.tick(1);
+      for (const { node } of copied) expect(isBeyondForgiving(node.state), `${node.id} at ${tick}`).to.equal(false);
+    }
+    expect(copied.map(({ node }) => awaitedVoters(node.state))).to.deep.equal(["e", "e", "e"]);
+    restart(cluster, "e");
+    cluster.tick(100);
+    expectEverywhere(cluster, ["old", "new"]);
+  });
+
+  it("is not refilled on the word of voters that have gone silent since, but when they are back", () => {
+    const cluster = clusterOf(["a", "b", "c", "d", "e"]);
+    const c = setBack(cluster, "c", () => write(cluster, "new"));
+    cluster.node("e").crash();
+    restart(cluster, "c");
+    cluster.tick(5);
+    expect(awaitedVoters(c.state)).to.equal("e");
+    cluster.node("d").crash();
+    cluster.tick(120);
+    expect(isBeyondForgiving(c.state)).to.equal(false);
+    restart(cluster, "d");
+    cluster.tick(11);
+    expect(isBeyondForgiving(c.state)).to.equal(true);
+  });
+
   it("counts another directory whose log reaches as far: it may be the member by a change that this node lacks", () => {
     const cluster = clusterOf();
     const b = cluster.node("b");
