@@ -77,8 +77,12 @@ export class Machine {
     return this.#sinceMs + ((this.#world.now - this.#sinceUs) / 1000) * this.#rate;
   }
 
-  /** What it holds while no process runs, to be put back later. */
+  /**
+   * What it holds while no process runs, to be put back later. The power is cut both times: a process that was killed before
+   * may have left writes that are not synced, and they belong to neither image.
+   */
   takeImage(): DiskImage {
+    this.disk.end(false);
     const { record } = this.witness;
     const putBack = [this.log.takeImage(), this.slots.takeImage(), this.states.takeImage()];
     return {
@@ -86,6 +90,7 @@ export class Machine {
       reach: this.log.durable.reach,
       configuration: this.states.configuration,
       putBack: () => {
+        this.disk.end(false);
         for (const each of putBack) each();
         this.wasSetBack = true;
         this.witness.record = record;
