@@ -117,7 +117,7 @@ class Course {
     await leader.stop();
   }
 
-  /** A follower's machine is gone with its disk: its successor is refused, then takes its place by one command. */
+  /** A follower's machine is gone with its disk: its successor, told not to heal, is refused until one command is run. */
   async #replaceMachine(): Promise<void> {
     await pause(settleMs);
     const leader = await leaderOf(this.#members);
@@ -126,7 +126,7 @@ class Course {
     this.#step("a machine is lost");
     await lost.kill();
     rmSync(lost.data, { recursive: true, force: true });
-    const refusal = await lost.start(["--join", leader.url]).then(
+    const refusal = await lost.start(["--join", leader.url, "--no-heal"]).then(
       () => "it was taken in",
       (cause: Error) => cause.message,
     );
