@@ -4,6 +4,7 @@
  */
 
 import { randomInt } from "node:crypto";
+import { levelMax } from "../../src/codec/level.ts";
 import { autocannonTool } from "../bench/autocannon.ts";
 import type { LoadTool } from "../bench/scenario.ts";
 import { findWrk } from "../bench/wrk.ts";
@@ -263,7 +264,7 @@ async function sendRubbish(nodes: readonly StagedNode[], seed: number): Promise<
     purpose: "messages",
     raftAddr: "",
     voteHoldMs: 0,
-    levelMax: 1,
+    levelMax,
     level: 1,
   } as const;
   const [requests, frames] = [new Dice(seed), new Dice(seed + 1)];
