@@ -7,7 +7,7 @@ import { type FileHandle, open } from "node:fs/promises";
 import { crc32 } from "node:zlib";
 import { StorageError } from "../../errors/balsa-error.ts";
 import { batchKey, metaKey } from "../../kv/keys.ts";
-import { encodeBatchRow, encodeMeta, type StateMeta } from "../../kv/meta.ts";
+import { batchRowsKept, encodeBatchRow, encodeMeta, type StateMeta } from "../../kv/meta.ts";
 import type { RowChange } from "../../kv/row.ts";
 import { errorCode } from "../files.ts";
 import {
@@ -21,11 +21,12 @@ import {
 } from "./format.ts";
 import type { SnapshotJobs } from "./jobs.ts";
 
-/** Takes the rows, durably, block by block: a state that comes from a snapshot has no log of its own to show a gap. */
+/** Takes the rows durably, block by block, each all or not at all. */
 export type WriteRestored = (rows: readonly RowChange[]) => Promise<void>;
 
 /**
- * Writes the snapshot's rows into an empty state, last of all where it stands, as its batch 1.
+ * Writes the snapshot's rows into an empty state, last of all where it stands. Each block is a batch with a numbered row:
+ * LevelDB drops damaged writes without a word, and only the hole in the numbers tells.
  *
  * The file must have been inspected. Gives the state's meta, and the snapshot's.
  */
@@ -38,6 +39,8 @@ export async function restoreSnapshot(
   try {
     const source = new Source(path, file);
     const header = decodeHeader(await source.take(headerBytesOf(await source.take(fixedHeadBytes))));
+    const { appliedIndex } = header.meta;
+    let blocks = 0;
     for (;;) {
       const length = await source.take(4);
       if (length.every((byte) => byte === 0)) break;
@@ -45,12 +48,15 @@ export async function restoreSnapshot(
       headBytes.set(length);
       headBytes.set(await source.take(blockHeadBytes - 4), 4);
       const head = decodeBlockHead(headBytes);
-      await write(unpackRows(await jobs.inflateBlock(head, await source.take(head.deflatedBytes))));
+      const rows = unpackRows(await jobs.inflateBlock(head, await source.take(head.deflatedBytes)));
+      blocks += 1;
+      await write([...rows, ...numbering(blocks, appliedIndex)]);
     }
-    const meta: StateMeta = { ...header.meta, batch: 1 };
+    const meta: StateMeta = { ...header.meta, batch: Math.max(blocks, 1) };
+    // The last block's number must not be written again: that would close the hole of a block that is lost.
     await write([
       { key: metaKey, value: encodeMeta(meta, crc32) },
-      { key: batchKey(1), value: encodeBatchRow(1, meta.appliedIndex, crc32) },
+      ...(blocks === 0 ? numbering(1, appliedIndex) : []),
     ]);
     return { meta, header };
   } catch (cause) {
@@ -59,6 +65,12 @@ export async function restoreSnapshot(
   } finally {
     await file.close();
   }
+}
+
+/** The row that says that this batch is there, and the end of the one that is too old by it. */
+function numbering(batch: number, appliedIndex: number): readonly RowChange[] {
+  const row = { key: batchKey(batch), value: encodeBatchRow(batch, appliedIndex, crc32) };
+  return batch > batchRowsKept ? [row, { key: batchKey(batch - batchRowsKept), value: null }] : [row];
 }
 
 class Source {

@@ -127,7 +127,10 @@ export class StateGenerations {
 
   /** Before LevelDB opens it: a table may be merged into others then, with its damage. */
   async #damageOf(path: string): Promise<string | null> {
-    const tables = (await readdir(path)).filter((name) => tablePattern.test(name));
+    const names = await readdir(path);
+    const tables = names.filter((name) => tablePattern.test(name));
+    // LevelDB would begin a new database there, delete the tables, and keep what its journal has.
+    if (tables.length > 0 && !names.includes("CURRENT")) return "it has tables, and LevelDB's file CURRENT is missing";
     const verdicts = await Promise.all(
       tables.map(async (name) => ({ name, reason: await this.#jobs.inspectTable(join(path, name)) })),
     );

@@ -75,7 +75,7 @@ describe("a snapshot", () => {
     const restored = new MemoryStateStorage();
     const { header, meta: restoredMeta } = await restoreSnapshot(path, (rows) => restored.write(rows), inlineJobs);
     expect(header.metadata).to.deep.equal(metadata);
-    expect(restoredMeta).to.deep.equal({ ...meta, batch: 1 });
+    expect(restoredMeta, "a batch for each block").to.deep.equal({ ...meta, batch: 6 });
     expect(rowsOf(restored)).to.deep.equal(rowsOf(storage));
     expect(await verifyState(restored)).to.deep.equal({ kind: "prefix", meta: restoredMeta });
 

@@ -1,9 +1,9 @@
-import { copyFile, mkdir, readdir, readFile, rm, truncate, writeFile } from "node:fs/promises";
+import { copyFile, mkdir, readdir, readFile, rm, stat, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { StorageError } from "../../../src/errors/balsa-error.ts";
-import { batchKey, metaKey } from "../../../src/kv/keys.ts";
+import { batchKey, currentKey, metaKey } from "../../../src/kv/keys.ts";
 import { applyBatch } from "../../../src/kv/machine.ts";
 import { batchRowsKept, emptyMeta, type StateMeta } from "../../../src/kv/meta.ts";
 import { ReadAhead } from "../../../src/kv/read-ahead.ts";
@@ -21,9 +21,11 @@ import {
 import { StateGenerations } from "../../../src/storage/state/state-generations.ts";
 import type { StateStorage } from "../../../src/storage/state/state-storage.ts";
 import { finished } from "../../kv/support.ts";
+import { until } from "../../support/until.ts";
 import {
   apply,
   batchOptions,
+  bytes,
   cleansUp,
   cleanUp,
   configurationEntry,
@@ -169,6 +171,7 @@ describe("generations of the state", () => {
     ["the list of its files is empty", /MANIFEST/, (path) => truncate(path, 0)],
     ["the list of its files is missing", /MANIFEST/, (path) => rm(path)],
     ["the name of that list is empty", /CURRENT/, (path) => truncate(path, 0)],
+    ["the name of that list is missing", /CURRENT/, (path) => rm(path)],
   ];
   for (const [what, file, damage] of fileDamages)
     it(`are rebuilt when ${what}`, async () => {
@@ -187,6 +190,55 @@ describe("generations of the state", () => {
       expect(second.warnings[0]).to.match(/is rebuilt from snapshot and log: /);
       expect(second.meta).to.deep.equal({ ...meta, batch: 1 });
     });
+
+  /** A generation that was made from a snapshot of several blocks, with a batch after it. It is closed. */
+  async function restoredFrom(at: Home, values: number): Promise<{ readonly path: string; readonly keys: string[] }> {
+    const first = await at.generations.open();
+    const keys = Array.from({ length: values }, (_, number) => `key ${number}`);
+    let { meta } = await apply(first.storage, first.meta, [configurationEntry()]);
+    for (const key of keys) ({ meta } = await apply(first.storage, meta, [put(key, "v".repeat(400_000))]));
+    await snapshotOf(at, first.storage, meta);
+    const restored = await at.generations.buildFrom({ index: meta.appliedIndex, term: meta.appliedTerm });
+    await at.generations.retire(first, restored.generation);
+    await apply(restored.storage, restored.meta, [put("later", "1")]);
+    // LevelDB may still be making a table of its first journal.
+    await until("one journal is left", async () => {
+      return (await readdir(restored.path)).filter((name) => name.endsWith(".log")).length === 1 ? true : undefined;
+    });
+    await at.generations.close(restored);
+    return { path: restored.path, keys };
+  }
+
+  /** LevelDB opens after each of these, without the earlier rows and with the later ones. 16 values fill a memtable. */
+  const silentLosses: readonly (readonly [string, number, RegExp, (path: string) => Promise<void>])[] = [
+    ["its journal has a flipped bit", 4, /\.log$/, flip],
+    [
+      "the list of its files lacks its end",
+      16,
+      /MANIFEST/,
+      async (path) => truncate(path, (await stat(path)).size - 1),
+    ],
+    ["the name of that list is missing", 16, /CURRENT/, (path) => rm(path)],
+  ];
+  for (const [what, values, file, damage] of silentLosses)
+    it(`that were made from a snapshot are rebuilt when ${what}`, async () => {
+      const at = await home();
+      const { path, keys } = await restoredFrom(at, values);
+      await damage(join(path, (await readdir(path)).find((name) => file.test(name)) ?? ""));
+      const { storage, warnings, ...second } = await at.generations.open();
+      cleanUp(() => at.generations.close({ storage, ...second }));
+      expect(keys.filter((key) => storage.get(currentKey(bytes(key))) === undefined)).to.deep.equal([]);
+      expect(warnings.join()).to.match(/is rebuilt from snapshot and log: /);
+    });
+
+  it("that were made from a snapshot of several blocks continue where they were", async () => {
+    const at = await home();
+    const { path } = await restoredFrom(at, 4);
+    const second = await at.generations.open();
+    cleanUp(() => at.generations.close(second));
+    expect(second).to.deep.include({ path, warnings: [] });
+    expect(second.storage.get(currentKey(bytes("later")))).to.not.equal(undefined);
+  });
 
   it("leave exactly one valid after a crash at any step of replacing one", async () => {
     const root = await temporaryDirectory();
