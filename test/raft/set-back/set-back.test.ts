@@ -8,6 +8,22 @@ import type { CoreNode } from "../../support/core-node.ts";
 import { clusterOf, copyOf, ids, isAsking, noticeTicks, restart, write } from "../../support/witnesses.ts";
 import { addVoter, crashAll, expectEverywhere, runAs, setBack } from "./support.ts";
 
+/** The disk of c was set back, and only a replaced process runs, under the id of b. `own` is the disk of the real b. */
+function besideReplacedProcess(): { cluster: CoreCluster; b: CoreNode; c: CoreNode; own: CoreNode["disk"] } {
+  const cluster = clusterOf();
+  const b = cluster.node("b");
+  const old = copyOf(b);
+  write(cluster, "after the old process has left");
+  const c = setBack(cluster, "c", () => {
+    write(cluster, "new");
+    cluster.tick(noticeTicks);
+  });
+  crashAll(cluster);
+  const own = b.disk;
+  runAs(b, "replaced", old);
+  return { cluster, b, c, own };
+}
+
 /** The leader a is cut off with entries of its own; then it hears that another one leads, and gets none of its entries. */
 function replaceLeader(cluster: CoreCluster): CoreNode {
   cluster.isolate("a");
@@ -116,17 +132,7 @@ describe("a disk that was set back, while others are late, away or replaced", ()
   });
 
   it("is not vouched for by the old process of a replaced member, and asks on until the member answers", () => {
-    const cluster = clusterOf();
-    const b = cluster.node("b");
-    const old = copyOf(b);
-    write(cluster, "after the old process has left");
-    const c = setBack(cluster, "c", () => {
-      write(cluster, "new");
-      cluster.tick(noticeTicks);
-    });
-    crashAll(cluster);
-    const own = b.disk;
-    runAs(b, "replaced", old);
+    const { cluster, b, c, own } = besideReplacedProcess();
     restart(cluster, "c");
     cluster.tick(3);
     expect(isAsking(c), "no member has answered").to.equal(true);
@@ -136,16 +142,7 @@ describe("a disk that was set back, while others are late, away or replaced", ()
   });
 
   it("is not refilled on the word of a replaced process: the others could not do without it", () => {
-    const cluster = clusterOf();
-    const b = cluster.node("b");
-    const old = copyOf(b);
-    write(cluster, "after the old process has left");
-    const c = setBack(cluster, "c", () => {
-      write(cluster, "new");
-      cluster.tick(noticeTicks);
-    });
-    crashAll(cluster);
-    runAs(b, "replaced", old);
+    const { cluster, c } = besideReplacedProcess();
     restart(cluster, "a", "c");
     cluster.tick(120);
     expect(c.state.inquiry?.answers.get("b")?.incarnation, "its answer is kept").to.equal("replaced");
