@@ -13,6 +13,7 @@
 import { allocate } from "./arena.ts";
 import { batchKey, putUint32, putWhole, uint32At, wholeAt } from "./keys.ts";
 import { type Crc32, RecordFormatError } from "./record.ts";
+import type { RowChange } from "./row.ts";
 
 export interface StateMeta {
   readonly appliedIndex: number;
@@ -124,6 +125,12 @@ export function encodeBatchRow(batch: number, appliedIndex: number, crc32: Crc32
   putWhole(row, 4, appliedIndex);
   putUint32(row, 0, crc32(row.subarray(4), crc32(batchKey(batch))));
   return row;
+}
+
+/** Adds to the rows of a batch its numbered row, and the deletion of the one that is too old by it. */
+export function addNumberedRow(rows: RowChange[], batch: number, appliedIndex: number, crc32: Crc32): void {
+  rows.push({ key: batchKey(batch), value: encodeBatchRow(batch, appliedIndex, crc32) });
+  if (batch > batchRowsKept) rows.push({ key: batchKey(batch - batchRowsKept), value: null });
 }
 
 /** The index applied by that batch. Throws `RecordFormatError` when the row does not verify. */

@@ -4,9 +4,9 @@
  */
 
 import { type Change, changeBytes, chunkBytesTarget, encodeChunk } from "./history.ts";
-import { batchKey, type ChangePosition, currentKey, currentScan, keyName, keyOfCurrent, metaKey } from "./keys.ts";
+import { type ChangePosition, currentKey, currentScan, keyName, keyOfCurrent, metaKey } from "./keys.ts";
 import { LeaseTable } from "./lease.ts";
-import { batchRowsKept, encodeBatchRow, encodeMeta, exchangeHash, type StateMeta } from "./meta.ts";
+import { addNumberedRow, encodeMeta, exchangeHash, type StateMeta } from "./meta.ts";
 import { PackedRows } from "./packed-rows.ts";
 import { isBefore, overlaid, type ReadAhead } from "./read-ahead.ts";
 import {
@@ -193,8 +193,7 @@ export class StagedBatch {
       sessionBytes: after.sessionBytes,
     };
     this.#rows.push({ key: metaKey, value: encodeMeta(meta, this.#crc32) });
-    this.#rows.push({ key: batchKey(batch), value: encodeBatchRow(batch, meta.appliedIndex, this.#crc32) });
-    if (batch > batchRowsKept) this.#rows.push({ key: batchKey(batch - batchRowsKept), value: null });
+    addNumberedRow(this.#rows, batch, meta.appliedIndex, this.#crc32);
     return { rows: this.#deleted.length === 0 ? this.#rows : new JoinedRows(this.#rows, this.#deleted), meta };
   }
 

@@ -6,8 +6,8 @@
 import { type FileHandle, open } from "node:fs/promises";
 import { crc32 } from "node:zlib";
 import { StorageError } from "../../errors/balsa-error.ts";
-import { batchKey, metaKey } from "../../kv/keys.ts";
-import { batchRowsKept, encodeBatchRow, encodeMeta, type StateMeta } from "../../kv/meta.ts";
+import { metaKey } from "../../kv/keys.ts";
+import { addNumberedRow, encodeMeta, type StateMeta } from "../../kv/meta.ts";
 import type { RowChange } from "../../kv/row.ts";
 import { errorCode } from "../files.ts";
 import {
@@ -48,16 +48,16 @@ export async function restoreSnapshot(
       headBytes.set(length);
       headBytes.set(await source.take(blockHeadBytes - 4), 4);
       const head = decodeBlockHead(headBytes);
-      const rows = unpackRows(await jobs.inflateBlock(head, await source.take(head.deflatedBytes)));
+      const rows: RowChange[] = [...unpackRows(await jobs.inflateBlock(head, await source.take(head.deflatedBytes)))];
       blocks += 1;
-      await write([...rows, ...numbering(blocks, appliedIndex)]);
+      addNumberedRow(rows, blocks, appliedIndex, crc32);
+      await write(rows);
     }
     const meta: StateMeta = { ...header.meta, batch: Math.max(blocks, 1) };
+    const last: RowChange[] = [{ key: metaKey, value: encodeMeta(meta, crc32) }];
     // The last block's number must not be written again: that would close the hole of a block that is lost.
-    await write([
-      { key: metaKey, value: encodeMeta(meta, crc32) },
-      ...(blocks === 0 ? numbering(1, appliedIndex) : []),
-    ]);
+    if (blocks === 0) addNumberedRow(last, 1, appliedIndex, crc32);
+    await write(last);
     return { meta, header };
   } catch (cause) {
     if (cause instanceof StorageError) throw cause;
@@ -65,12 +65,6 @@ export async function restoreSnapshot(
   } finally {
     await file.close();
   }
-}
-
-/** The row that says that this batch is there, and the end of the one that is too old by it. */
-function numbering(batch: number, appliedIndex: number): readonly RowChange[] {
-  const row = { key: batchKey(batch), value: encodeBatchRow(batch, appliedIndex, crc32) };
-  return batch > batchRowsKept ? [row, { key: batchKey(batch - batchRowsKept), value: null }] : [row];
 }
 
 class Source {
