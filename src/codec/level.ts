@@ -8,9 +8,10 @@ import type { Command, Operation } from "../kv/command.ts";
 /**
  * The highest. Level 1 is what commit 2e3d62e reads; level 2 has what nodes remember of each other
  * (`src/raft/set-back/witness.ts`); level 3 has write sessions (`src/kv/write-session.ts`), and commands that end many leases;
- * level 4 has settings (`src/kv/setting.ts`), and commands that say which token they were sent with.
+ * level 4 has settings (`src/kv/setting.ts`), and commands that say which token they were sent with. The docs list what
+ * level 5 has.
  */
-export const levelMax = 4;
+export const levelMax = 5;
 
 /** From which level on the log may hold an operation. A node that meets one that it does not know stops. */
 export const operationLevels: Readonly<Record<Operation["kind"], number>> = {
