@@ -4,7 +4,7 @@
  */
 
 import { constants } from "node:fs";
-import { cp, mkdtemp, readdir, readFile, stat } from "node:fs/promises";
+import { cp, mkdtemp, readFile } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import type { LogOpened } from "../actors/protocol/raft-log.ts";
 import { StartError } from "../errors/balsa-error.ts";
@@ -16,6 +16,7 @@ import { PoolJobs } from "../storage/snapshot/jobs.ts";
 import { SnapshotDirectory } from "../storage/snapshot/snapshot-directory.ts";
 import { configurationIn } from "../storage/state/configuration-in.ts";
 import { StateGenerations } from "../storage/state/state-generations.ts";
+import { whileAtRest } from "./directory-claim.ts";
 import { Keepers } from "./keepers.ts";
 import { withLogHere } from "./log-here.ts";
 import { threadEntry } from "./package-files.ts";
@@ -38,9 +39,12 @@ export interface Examination {
 /** Throws a StartError when there is nothing to examine, or a node runs on it. The copy lies beside the directory. */
 export async function examine(data: string): Promise<Examination> {
   const original = resolve(data);
-  await requireAtRest(original);
+  return await whileAtRest(original, () => copyAndExamine(original));
+}
+
+async function copyAndExamine(original: string): Promise<Examination> {
   const copies = await mkdtemp(join(dirname(original), ".balsa-doctor-")).catch((cause: unknown) => {
-    throw new StartError(`no copy of ${data} can be made beside it: ${messageOf(cause)}`, { cause });
+    throw new StartError(`no copy of ${original} can be made beside it: ${messageOf(cause)}`, { cause });
   });
   try {
     const copy = join(copies, "data");
@@ -137,21 +141,4 @@ function adviceFor(nodeId: string, isLogLost: boolean, isDamaged: boolean, other
 
 function replaceWords(nodeId: string): string {
   return `balsa member replace ${nodeId}, and start it on an empty directory with --join`;
-}
-
-/**
- * Throws a StartError when the directory is missing or empty, or a node runs on it. Linux says which files are locked;
- * elsewhere that is for the operator to know.
- */
-export async function requireAtRest(directory: string): Promise<void> {
-  const names = await readdir(directory).catch((cause: unknown) => {
-    throw new StartError(`${directory} cannot be read: ${messageOf(cause)}`, { cause });
-  });
-  if (names.length === 0) throw new StartError(`${directory} is empty`);
-  const locks = await readFile("/proc/locks", "utf8").catch(() => "");
-  for (const name of await readdir(directory, { recursive: true })) {
-    if (!name.endsWith("LOCK")) continue;
-    const { ino } = await stat(join(directory, name));
-    if (new RegExp(`:${ino} `).test(locks)) throw new StartError(`a node runs on ${directory}: stop it first`);
-  }
 }

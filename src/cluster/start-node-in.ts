@@ -6,7 +6,12 @@
 import type { LinkCuts } from "../actor/context.ts";
 import { isActorThread } from "../actor/thread.ts";
 import { LostDataError, StartError } from "../errors/balsa-error.ts";
-import { type DataDirectory, openDataDirectory } from "../storage/data-directory.ts";
+import {
+  type DataDirectory,
+  makeDataDirectory,
+  openDataDirectory,
+  openModeWarning,
+} from "../storage/data-directory.ts";
 import { requireReadable } from "../storage/readable.ts";
 import { addressesOf } from "./addresses.ts";
 import { scheduleBackups } from "./backup-schedule.ts";
@@ -55,7 +60,7 @@ export async function startNodeIn(place: Place, asked: StartOptions): Promise<Ru
   try {
     const credentials = await NodeCredentials.read(options);
     const calls = new NodeCalls(credentials, options.nodeToken);
-    return await startOn({ options, place, credentials, calls, temporary });
+    return await startLocked({ options, place, credentials, calls, temporary });
   } catch (cause) {
     if (temporary) await removeDirectory(options.data);
     signal?.throwIfAborted();
@@ -70,6 +75,25 @@ interface Start {
   readonly calls: NodeCalls;
   /** Whether the directory is removed when the node ends. */
   readonly temporary: boolean;
+}
+
+/** Holds the directory's lock from before the first read until the node has ended. */
+async function startLocked(start: Start): Promise<RunningNode> {
+  const { id, data, log } = start.options;
+  const root = await makeDataDirectory(data);
+  const openMode = await openModeWarning(root);
+  const { weakness, release } = await claimDirectory(root, id);
+  const node = await startOn(start).catch((cause: unknown) => {
+    release();
+    throw cause;
+  });
+  node.closed.then(release, release);
+  // After the start, so that a rejected start is still reported in one line.
+  const warn = (message: string): void => log({ level: "warn", actor: "main", message, fields: {} });
+  if (openMode !== null) warn(openMode);
+  if (weakness !== null && !start.temporary)
+    warn(`${root} is not fully protected against a node in another container: ${weakness}`);
+  return node;
 }
 
 /** A directory that has lost its data is healed first, or now, when that shows. */
@@ -103,18 +127,12 @@ function removeWhenReady(node: RunningNode, directory: DataDirectory): void {
 }
 
 async function refill(directory: DataDirectory, { message }: LostDataError, { options, calls }: Start): Promise<void> {
-  const { id, heal: mayHeal, peers = [], signal, log } = options;
+  const { heal: mayHeal, peers = [], signal, log } = options;
   if (!mayHeal) throw new StartError(`${message}. Without --no-heal (heal: false) its cluster would refill it`);
-  const free = claimDirectory(directory.path, id);
-  try {
-    const say = (level: LogLine["level"], text: string): void =>
-      log({ level, actor: "main", message: text, fields: {} });
-    await whileHealing(directory, () =>
-      heal(directory, message, { calls, peers, say, signal, silenceMs: healSilenceMs(options) }),
-    );
-  } finally {
-    free();
-  }
+  const say = (level: LogLine["level"], text: string): void => log({ level, actor: "main", message: text, fields: {} });
+  await whileHealing(directory, () =>
+    heal(directory, message, { calls, peers, say, signal, silenceMs: healSilenceMs(options) }),
+  );
 }
 
 async function startIn(
@@ -123,24 +141,17 @@ async function startIn(
 ): Promise<RunningNode> {
   const { signal } = options;
   const addresses = addressesOf(options);
-  const free = claimDirectory(directory.path, options.id);
-  try {
-    const { begin, ...identity } = await identify(directory, options, place.words, calls);
-    await renewVoteHold(directory.voteHoldFile, voteHoldMs(options));
-    signal?.throwIfAborted();
-    const connections = chooseBounds(place.nodesHere, options.log);
-    const node = new RunningNode(
-      { options, addresses, directory, identity, begin, connections, credentials, calls, hasProgram: place.hasProgram },
-      { isTemporary: temporary, localToken: place.localToken ?? newLocalToken() },
-    );
-    node.closed.then(free, free);
-    await node.start(place.cuts, signal);
-    if (options.backups !== undefined) scheduleBackups(node, options.backups, options.log);
-    return node;
-  } catch (cause) {
-    free();
-    throw cause;
-  }
+  const { begin, ...identity } = await identify(directory, options, place.words, calls);
+  await renewVoteHold(directory.voteHoldFile, voteHoldMs(options));
+  signal?.throwIfAborted();
+  const connections = chooseBounds(place.nodesHere, options.log);
+  const node = new RunningNode(
+    { options, addresses, directory, identity, begin, connections, credentials, calls, hasProgram: place.hasProgram },
+    { isTemporary: temporary, localToken: place.localToken ?? newLocalToken() },
+  );
+  await node.start(place.cuts, signal);
+  if (options.backups !== undefined) scheduleBackups(node, options.backups, options.log);
+  return node;
 }
 
 /** Node loads what it is given with `--import` and `--require` on every thread: a node there would start others for ever. */

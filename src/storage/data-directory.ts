@@ -14,13 +14,20 @@
  */
 
 import { randomBytes } from "node:crypto";
-import { link, open, readdir, readFile, realpath, rm } from "node:fs/promises";
+import { link, open, readdir, readFile, realpath, rm, stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { assert } from "../errors/assert.ts";
 import { StartError, StorageError } from "../errors/balsa-error.ts";
 import { isError, messageOf } from "../errors/caught.ts";
 import type { NodeId } from "../raft/types.ts";
-import { errorCode, makeDirectoryDurably, syncDirectory, writeFileDurably, writeSyncedFile } from "./files.ts";
+import {
+  errorCode,
+  makeDirectoryDurably,
+  privateFileMode,
+  syncDirectory,
+  writeFileDurably,
+  writeSyncedFile,
+} from "./files.ts";
 import { checksum } from "./log/record.ts";
 import { requireReadable } from "./readable.ts";
 
@@ -66,6 +73,19 @@ export function newIncarnation(): string {
   return randomBytes(16).toString("hex");
 }
 
+/** Creates the directory if it is missing, and returns its real path. Throws `StartError` if it cannot be written to. */
+export async function makeDataDirectory(path: string): Promise<string> {
+  await makeWritable(resolve(path));
+  return await realpath(path);
+}
+
+/** A warning if the directory's mode lets other users in; otherwise null. Windows has no such modes. */
+export async function openModeWarning(root: string): Promise<string | null> {
+  const mode = (await stat(root)).mode & 0o777;
+  if ((mode & 0o077) === 0 || process.platform === "win32") return null;
+  return `other users can access the data directory ${root} (mode ${mode.toString(8)}): restrict it with chmod 700`;
+}
+
 /**
  * Makes the directory when it is missing, and reads whose it is.
  *
@@ -73,8 +93,7 @@ export function newIncarnation(): string {
  * another version. Throws `StorageError` if its identity does not verify.
  */
 export async function openDataDirectory(path: string, { nodeId }: { readonly nodeId: NodeId }): Promise<DataDirectory> {
-  await makeWritable(resolve(path));
-  const root = await realpath(path);
+  const root = await makeDataDirectory(path);
   if ((await readIdentity(recoveryIn(root))) !== null) {
     throw new StartError(`a recovery of ${root} was interrupted: run balsa recover --data ${root} again`);
   }
@@ -167,7 +186,7 @@ async function makeWritable(path: string): Promise<void> {
   try {
     await makeDirectoryDurably(path);
     const probe = join(path, `.writable-${newIncarnation()}`);
-    await (await open(probe, "wx")).close();
+    await (await open(probe, "wx", privateFileMode)).close();
     await rm(probe);
   } catch (error) {
     const cause = error instanceof StorageError ? error.cause : error;

@@ -10,6 +10,10 @@ import { dirname, resolve } from "node:path";
 import { StorageError } from "../errors/balsa-error.ts";
 import { isError } from "../errors/caught.ts";
 
+/** Only the owner has access to what Balsa creates. The umask is left alone: it belongs to the embedding program. */
+export const privateFileMode = 0o600;
+export const privateDirectoryMode = 0o700;
+
 /** Replaces the file by `bytes`: whoever reads it, also after a crash, finds all of the old or all of the new. Durable when it resolves. */
 export async function writeFileDurably(path: string, bytes: Uint8Array): Promise<void> {
   const temporary = `${path}.tmp`;
@@ -20,7 +24,7 @@ export async function writeFileDurably(path: string, bytes: Uint8Array): Promise
 /** Writes and syncs the file, not yet its name: follow with `renameDurably` or `syncDirectory`. */
 export async function writeSyncedFile(path: string, bytes: Uint8Array): Promise<void> {
   await orStorageError(`cannot write ${path}`, async () => {
-    const file = await open(path, "w");
+    const file = await open(path, "w", privateFileMode);
     try {
       await file.writeFile(bytes);
       await file.sync();
@@ -63,7 +67,7 @@ async function makeMissing(path: string): Promise<string | undefined> {
 /** False when it is there already, perhaps made by another process meanwhile. */
 async function makeLevel(path: string): Promise<boolean> {
   try {
-    await mkdir(path);
+    await mkdir(path, privateDirectoryMode);
     return true;
   } catch (cause) {
     const found = await stat(path).catch(() => undefined);

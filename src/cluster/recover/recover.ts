@@ -8,7 +8,7 @@
 
 import { randomBytes } from "node:crypto";
 import { constants } from "node:fs";
-import { cp, realpath } from "node:fs/promises";
+import { cp } from "node:fs/promises";
 import { join } from "node:path";
 import { applyWholeLog } from "../../actors/raft/whole-log.ts";
 import type { BackupFile, WholeBackup } from "../../backup/backup-file.ts";
@@ -27,7 +27,7 @@ import { makeDirectoryDurably, removeDurably } from "../../storage/files.ts";
 import { lockDirectory } from "../../storage/log/directory-lock.ts";
 import { restoreLostIdentity } from "../../storage/lost-identity.ts";
 import { defaults } from "../defaults.ts";
-import { requireAtRest } from "../examine.ts";
+import { whileAtRest } from "../directory-claim.ts";
 import { type LogHere, withLogHere } from "../log-here.ts";
 import type { Restored } from "../restore.ts";
 import { saveBackup } from "../save-backup.ts";
@@ -63,9 +63,11 @@ export interface Recovered extends Restored {
  * failure or a crash leaves the directory as it was. Afterwards no node starts on it until this has been called again.
  */
 export async function recover(options: RecoverOptions): Promise<Recovered | null> {
-  await requireAtRest(options.data);
-  await restoreLostIdentity(options.data);
-  const root = await realpath(options.data);
+  return await whileAtRest(options.data, (root) => recoverAtRest(root, options));
+}
+
+async function recoverAtRest(root: string, options: RecoverOptions): Promise<Recovered | null> {
+  await restoreLostIdentity(root);
   const recovery = recoveryIn(root);
   await makeDirectoryDurably(recovery);
   const release = await lockDirectory(join(recovery, "in-use"), root);

@@ -2,13 +2,14 @@
  * @module
  * Keeps a second process out of a log's directory.
  *
- * Node has no call that locks a file. LevelDB locks its directory, and the system lifts that when the process ends,
- * however it ends. So an empty database is held open, of which nothing counts but its lock.
+ * An empty LevelDB is held open for its lock, which ends with the process. It is the only lock that older releases know.
+ * The process loses it by reading the files, so nodes also hold the lock of `../system-lock.ts`.
  */
 
 import { Level } from "level";
 import { StartError } from "../../errors/balsa-error.ts";
 import { explainOpenFailure } from "../data-directory.ts";
+import { makeDirectoryDurably } from "../files.ts";
 import { destroyLevel } from "./level-log.ts";
 
 const options = { writeBufferSize: 64 * 1024, cacheSize: 0, compression: false } as const;
@@ -20,6 +21,7 @@ const options = { writeBufferSize: 64 * 1024, cacheSize: 0, compression: false }
  */
 export async function lockDirectory(directory: string, place: string): Promise<() => Promise<void>> {
   const open = async (): Promise<() => Promise<void>> => {
+    await makeDirectoryDurably(directory);
     const level = new Level(directory, options);
     await level.open();
     return () => level.close();
