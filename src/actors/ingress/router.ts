@@ -8,12 +8,13 @@ import type { Credentials } from "../../tls/credentials.ts";
 import { audit } from "./access/audit.ts";
 import type { Backend } from "./backend.ts";
 import type { NamedCounts } from "./cache/groups.ts";
+import { identifyCluster } from "./http/cluster-id.ts";
 import type { Exchange } from "./http/exchange.ts";
 import { Guard } from "./http/guard.ts";
 import type { HttpOptions } from "./http/options.ts";
 import { answerPreflight, isPreflight } from "./http/preflight.ts";
 import { PendingRequests } from "./pending-requests.ts";
-import { findRoute } from "./routes.ts";
+import { type Endpoint, findRoute, type Target } from "./routes.ts";
 import { createSubjects, type Subjects } from "./subjects.ts";
 import type { WatchCounts } from "./watches/watches.ts";
 
@@ -84,6 +85,9 @@ export class Router {
       throw new BalsaError("BAD_REQUEST", "only HTTP/1.0 and HTTP/1.1 are spoken here");
     if (url.charCodeAt(0) !== 0x2f) throw new BalsaError("BAD_REQUEST", "the request target is not a path");
     if (isPreflight(request)) return answerPreflight(exchange);
+    const { tokens, clusterId } = this.#requests.options;
+    // Where tokens are required, only authenticated callers learn the cluster id.
+    if (tokens !== "required") identifyCluster(exchange, clusterId);
     const mark = url.indexOf("?");
     const path = mark < 0 ? url : url.slice(0, mark);
     if (path.includes("#")) throw new BalsaError("BAD_REQUEST", "a # in a path is written %23");
@@ -99,8 +103,14 @@ export class Router {
     if (endpoint.right === "admin" && !isReading(method)) audit(this.#requests.backend, exchange, `${method} ${path}`);
     const { access } = this.#requests;
     const target = { path, query, id: found.id };
-    if (access.admit(exchange, endpoint.right)) return endpoint.answer(this.#subjects, exchange, target);
-    access.admitLater(exchange, endpoint.right, () => endpoint.answer(this.#subjects, exchange, target));
+    if (access.admit(exchange, endpoint.right)) return this.#onAdmitted(exchange, endpoint, target);
+    access.admitLater(exchange, endpoint.right, () => this.#onAdmitted(exchange, endpoint, target));
+  }
+
+  #onAdmitted(exchange: Exchange, endpoint: Endpoint, target: Target): void {
+    const { tokens, clusterId } = this.#requests.options;
+    if (tokens === "required" && endpoint.right !== "none") identifyCluster(exchange, clusterId);
+    endpoint.answer(this.#subjects, exchange, target);
   }
 }
 

@@ -32,7 +32,7 @@ const piecesTogetherBytes = 64 * 1024;
 const restOfBodyMs = 3_000;
 
 export const exposedFields =
-  "ETag, Content-Range, Accept-Ranges, Balsa-Revision, Balsa-Age-Ms, Balsa-Deleted, Balsa-Lease, Location, Retry-After, Allow";
+  "ETag, Content-Range, Accept-Ranges, Balsa-Cluster-Id, Balsa-Revision, Balsa-Age-Ms, Balsa-Deleted, Balsa-Lease, Location, Retry-After, Allow";
 
 /** What success is answered with; `created` where something was, and 200 where it was there already. */
 type Success = "ok" | "created" | "noContent";
@@ -59,6 +59,8 @@ export class Exchange {
   subject = "";
   /** The origin that the answer's CORS fields name; empty for none. */
   origin = "";
+  /** The value of the response's `Balsa-Cluster-Id`; empty for none. */
+  clusterId = "";
   /** Whether the connection ends with this answer. */
   closing = false;
   answered = false;
@@ -149,6 +151,7 @@ export class Exchange {
     if (this.grant !== undefined && !this.isJudged && status < 400)
       throw new BalsaError("FORBIDDEN", "no right of the token covers this");
     this.answered = true;
+    if (this.clusterId !== "") headers.push("Balsa-Cluster-Id", this.clusterId);
     if (this.origin !== "") {
       headers.push("Access-Control-Allow-Origin", this.origin, "Vary", "Origin");
       headers.push("Access-Control-Expose-Headers", exposedFields);

@@ -7,7 +7,7 @@ import type { Exchange } from "./exchange.ts";
 import type { HttpRequest } from "./message.ts";
 
 const allowedFields =
-  "Authorization, Content-Type, Accept, If-Match, If-None-Match, Balsa-Timeout, Balsa-Min-Revision, Idempotency-Key, Balsa-Session, Last-Event-ID, Range, If-Range";
+  "Authorization, Content-Type, Accept, If-Match, If-None-Match, Balsa-Timeout, Balsa-Min-Revision, Idempotency-Key, Balsa-Session, Balsa-Cluster-Id, Last-Event-ID, Range, If-Range";
 
 export function isPreflight(request: HttpRequest): boolean {
   return request.method === "OPTIONS" && request.headers["access-control-request-method"] !== undefined;
