@@ -106,6 +106,7 @@ function ingressConfig(makings: NodeMakings): IngressConfig {
     programCaches: programCachesOf(options.caches ?? {}),
     localTokenHash: makings.localTokenHash,
     hasProgram: makings.hasProgram,
+    ...(options.nodeToken === undefined ? {} : { nodeToken: options.nodeToken }),
     cacheConnectionsMax: connections.cacheConnectionsMax,
     defaultTimeoutMs: nodeLimits.defaultTimeoutMs,
     slowRequestMs: options.slowRequestMs,

@@ -56,7 +56,7 @@ export interface NodeOptions {
    * Left out, `off`.
    */
   readonly tokens?: "off" | "accepted" | "required";
-  /** An admin's: shown to other nodes, to join where they ask for tokens and this node has no certificate (`peerTls`). */
+  /** An admin's token, sent to other nodes to join and for cache groups. Not needed with a certificate (`peerTls`). */
   readonly nodeToken?: string;
   /** What cache groups may load from: URLs of folders, as `http://127.0.0.1:3000/images/`. */
   readonly cacheOrigins?: readonly string[];

@@ -46,6 +46,7 @@ export function httpOptionsOf(config: IngressConfig): HttpOptions {
     corsOrigins: config.corsOrigins,
     tokens: config.tokens,
     localTokenHash: config.localTokenHash,
+    nodeToken: config.nodeToken,
     hasProgram: config.hasProgram,
   };
 }

@@ -109,6 +109,8 @@ export interface IngressConfig {
   readonly localTokenHash: Uint8Array;
   /** Whether that is a program, which can make the cluster's first token while the node requires one. */
   readonly hasProgram: boolean;
+  /** The token with which this node's caches authenticate to other members. */
+  readonly nodeToken?: string;
   /** To owners of cached keys and to origins. */
   readonly cacheConnectionsMax: number;
   readonly defaultTimeoutMs: number;

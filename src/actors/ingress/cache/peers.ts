@@ -13,6 +13,7 @@ import { isPlainAnswer, NodeAgents } from "../../../tls/node-agents.ts";
 import { AwayMembers, type Sign } from "./away-members.ts";
 import { CallError, type HttpAnswer, type HttpCall, HttpCaller, keptConnections } from "./http-call.ts";
 import { escapedKey } from "./key.ts";
+import { credentialAdvice, isRejected, type PeerCredentialOptions, PeerCredentials } from "./peer-credentials.ts";
 
 export interface CacheMember {
   readonly id: string;
@@ -20,7 +21,7 @@ export interface CacheMember {
   readonly httpAddr: string;
 }
 
-export interface PeerOptions {
+export interface PeerOptions extends PeerCredentialOptions {
   readonly nodeId: string;
   readonly valueBytesMax: number;
   readonly connectionsMax: number;
@@ -79,15 +80,17 @@ export class Peers {
   readonly #caller: HttpCaller;
   readonly #agents: NodeAgents;
   readonly #away: AwayMembers;
+  readonly #credentials: PeerCredentials;
 
   constructor(options: PeerOptions) {
     this.#options = options;
+    this.#credentials = new PeerCredentials(options);
     this.#caller = new HttpCaller(options.connectionsMax);
     this.#agents = new NodeAgents(options.credentialsOf, keptConnections(options.connectionsMax));
     this.#away = new AwayMembers({
       members: options.members,
       look: (member) => this.#look(member),
-      forget: (member, ask) => this.#tellToForget(member, ask),
+      forget: async (member, ask) => isForgotten(await this.#tellToForget(member, ask)),
     });
   }
 
@@ -115,19 +118,27 @@ export class Peers {
     return undefined;
   }
 
-  /** Gives the ids of members that may still have the key. Those that do not answer are told when they do. */
+  /**
+   * Gives the ids of members that may still have the key. Those that do not answer are told when they do. Throws INTERNAL
+   * if a member rejects this node's credentials, which no retry would change.
+   */
   async forget(ask: PeerAsk): Promise<readonly string[]> {
     const { nodeId, members } = this.#options;
     const others = members().filter(({ id }) => id !== nodeId);
+    const rejecting: string[] = [];
     const left = await Promise.all(
       others.map(async (member) => {
         const { id } = member;
-        if (!this.#away.isSilent(id) && (await this.#tellToForget(member, ask))) return [];
+        const answer = this.#away.isSilent(id) ? undefined : await this.#tellToForget(member, ask);
+        if (isForgotten(answer)) return [];
+        if (answer !== undefined && isRejected(answer)) rejecting.push(id);
         // A process that has ended remembers nothing. Who refuses to forget is here, and is named.
         return this.#away.has(id) && !this.#away.owe(id, ask) ? [] : id;
       }),
     );
-    return left.flat();
+    if (rejecting.length === 0) return left.flat();
+    const detail = `${rejecting.sort().join(", ")} rejected the credentials of ${nodeId}, and may still have the key`;
+    throw new BalsaError("INTERNAL", `${detail}: ${credentialAdvice}`);
   }
 
   close(): void {
@@ -136,11 +147,9 @@ export class Peers {
     this.#caller.close();
   }
 
-  /** Whether nothing is left there to forget. */
-  async #tellToForget(member: CacheMember, ask: ForgetAsk): Promise<boolean> {
+  async #tellToForget(member: CacheMember, ask: ForgetAsk): Promise<HttpAnswer | undefined> {
     const fields: Readonly<Record<string, string>> = ask.isWholeGroup === true ? { [wholeGroupField]: "1" } : {};
-    const answer = await this.#ask(member, "DELETE", ask, { fields, timeoutMs: silenceMs });
-    return answer?.status === 204 || answer?.status === 404;
+    return await this.#ask(member, "DELETE", ask, { fields, timeoutMs: silenceMs });
   }
 
   async #look(member: CacheMember): Promise<Sign> {
@@ -163,8 +172,9 @@ export class Peers {
     try {
       // Once it is away no reader waits for it, also not who had asked before. What it is to forget it is told all the same.
       const isWanted = (): boolean => method === "DELETE" || !this.#away.isSilent(member.id);
-      const { authorization } = ask;
-      return await this.#send(member, { method, path, authorization, fields, timeoutMs, isWanted });
+      return await this.#credentials.send(member.id, ask.authorization, (authorization) =>
+        this.#send(member, { method, path, authorization, fields, timeoutMs, isWanted }),
+      );
     } catch (error) {
       if (!(error instanceof CallError)) throw error;
       // A value that is too large to be taken says nothing of who has it.
@@ -199,6 +209,11 @@ export class Peers {
     }
     throw new CallError("broken", `there is no way to ask ${httpAddr}`);
   }
+}
+
+/** Whether the response to a DELETE shows that the member has nothing left to forget. */
+function isForgotten(answer: HttpAnswer | undefined): boolean {
+  return answer?.status === 204 || answer?.status === 404;
 }
 
 function problemIn(body: Uint8Array): { readonly code: string; readonly detail: string } {

@@ -29,7 +29,8 @@ export class CacheRequests {
     // Half for each, with TLS or without.
     const connectionsMax = Math.max(1, Math.floor(options.cacheConnectionsMax / 2));
     this.#caller = new HttpCaller(connectionsMax);
-    this.#peers = new Peers({ ...options, connectionsMax, members, credentialsOf });
+    const warn = (message: string): void => backend.warn(message, {});
+    this.#peers = new Peers({ ...options, connectionsMax, members, credentialsOf, warn });
     this.groups = new CacheGroups({
       ...options,
       documents: backend.settings,

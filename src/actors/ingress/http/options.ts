@@ -9,7 +9,7 @@ import type { GuardOptions } from "./guard.ts";
 export interface HttpOptions extends GuardOptions {
   /** PEM: authorities of other nodes, which may show their certificates as well. */
   readonly peerAuthorities: string;
-  /** What a backup says that it was taken from. */
+  /** Sent in `Balsa-Cluster-Id`, and written into backups. */
   readonly clusterId: string;
   readonly tokens: TokenMode;
   readonly nodeId: string;
@@ -17,6 +17,7 @@ export interface HttpOptions extends GuardOptions {
   readonly cacheOrigins: readonly string[];
   readonly programCaches: readonly ProgramCache[];
   readonly localTokenHash: Uint8Array;
+  readonly nodeToken?: string | undefined;
   readonly hasProgram: boolean;
   readonly cacheConnectionsMax: number;
   readonly keyBytesMax: number;
