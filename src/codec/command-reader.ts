@@ -3,7 +3,7 @@
  * Reading the positional lists that commands are on disk and wire, item by item and strictly.
  */
 
-import { CborReader, simpleValues } from "./cbor-reader.ts";
+import { CborReader, majorTypes, simpleValues } from "./cbor-reader.ts";
 
 /** Thrown for bytes that are not a command of a version this node knows: the log must not hold such. */
 export class CommandFormatError extends Error {
@@ -13,12 +13,39 @@ export class CommandFormatError extends Error {
   }
 }
 
+/** Thrown for a well-formed command that exceeds a limit of `src/kv/limits.ts`. The message names the limit. */
+export class CommandLimitError extends Error {
+  constructor(limit: string) {
+    super(limit);
+    this.name = "CommandLimitError";
+  }
+}
+
 /**
  * Gives the items of a command in their order. Each throws `CommandFormatError` for an item of another kind, which it
  * names by its place in the list begun last, and `CodecError` where there is no item.
  */
 export class CommandReader extends CborReader {
   #at = 0;
+  /** The first limit that the command exceeds. It is reported only after the whole command has proved well-formed. */
+  exceededLimit: string | null = null;
+
+  /** Records `what` as exceeded if `count` is above `max`. */
+  checkLimit(what: string, count: number, max: number): void {
+    if (count > max) this.exceededLimit ??= `${what}: ${count}, and the limit is ${max}`;
+  }
+
+  /** Skips one item with everything nested in it, without recursion. */
+  skipItem(): void {
+    for (let left = 1; left > 0; left -= 1) {
+      const start = this.offset;
+      this.readHead();
+      if (this.major === majorTypes.array) left += this.argument;
+      else if (this.major === majorTypes.bytes) this.skipString(start);
+      else if (this.major !== majorTypes.unsigned && this.major !== majorTypes.simple)
+        throw this.#wrong("of a known type");
+    }
+  }
 
   /** Begins a list; gives its length in items. `refusal` says what is wrong when it is none. */
   list(refusal: string): number {

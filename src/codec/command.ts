@@ -12,11 +12,11 @@ import { idempotencyKeyBytesMax, requestHashBytes, sessionNumberMax, sessionNumb
 import { CborWriter } from "./cbor-writer.ts";
 import { asPlain } from "./codec.ts";
 import { CodecError } from "./codec-error.ts";
-import { CommandFormatError, CommandReader, expectLength } from "./command-reader.ts";
+import { CommandFormatError, CommandLimitError, CommandReader, expectLength } from "./command-reader.ts";
 import { formOf, formOfOpcode, readSessionId } from "./operation.ts";
 import { readSettingName } from "./setting.ts";
 
-export { CommandFormatError } from "./command-reader.ts";
+export { CommandFormatError, CommandLimitError } from "./command-reader.ts";
 
 export const commandVersion = 2;
 
@@ -77,13 +77,17 @@ function writeIdempotency({ key, requestHash, place }: Idempotency): void {
 
 /**
  * The inverse of `encodeCommand`. Keys and values are views of `bytes`, plain `Uint8Array`s also when `bytes` are a
- * `Buffer`. Throws `CommandFormatError` for anything else; only heads may be longer than `encodeCommand` writes them.
+ * `Buffer`. Throws `CommandLimitError` for a well-formed command beyond a limit, and `CommandFormatError` for anything
+ * else. Only heads may be longer than `encodeCommand` writes them.
+ *
+ * The limits are checked here alone: ingress decodes each command before it proposes it.
  */
 export function decodeCommand(bytes: Uint8Array): Command {
   const items = new CommandReader(asPlain(bytes));
   try {
     const command = readCommand(items);
     items.readEnd();
+    if (items.exceededLimit !== null) throw new CommandLimitError(items.exceededLimit);
     return command;
   } catch (error) {
     throw error instanceof CodecError ? new CommandFormatError(error.message) : error;
@@ -125,17 +129,19 @@ function readNamed(
 function readIdempotency(items: CommandReader, isNumbered: boolean): Idempotency {
   const key = isNumbered ? readSessionId(items) : items.key();
   const requestHash = items.content();
-  if (key.length > idempotencyKeyBytesMax || requestHash.length !== requestHashBytes)
-    throw new CommandFormatError("its idempotency key or hash has a length that neither has");
+  if (requestHash.length !== requestHashBytes)
+    throw new CommandFormatError(`its request hash has ${requestHash.length} bytes`);
+  items.checkLimit("bytes in the idempotency key", key.length, idempotencyKeyBytesMax);
   return isNumbered ? { key, requestHash, place: readPlace(items) } : { key, requestHash };
 }
 
 function readPlace(items: CommandReader): SessionPlace {
   const number = items.whole();
   const awaited = items.whole();
-  const isInWindow = awaited > 0 && awaited <= number && number - awaited < sessionNumbersMax;
-  if (!isInWindow || number > sessionNumberMax)
+  if (awaited === 0 || awaited > number)
     throw new CommandFormatError(`it is write ${number} of a session that awaits ${awaited}`);
+  items.checkLimit("the number of a write in its session", number, sessionNumberMax);
+  items.checkLimit("awaited writes of the session", number - awaited + 1, sessionNumbersMax);
   return { number, awaited };
 }
 

@@ -178,13 +178,16 @@ export function readSessionId(items: CommandReader): Uint8Array {
 
 function readTtl(items: CommandReader): number {
   const ttlMs = items.whole();
-  if (ttlMs < leaseTtlMsMin || ttlMs > leaseTtlMsMax) throw new CommandFormatError(`a time to live of ${ttlMs} ms`);
+  if (ttlMs < leaseTtlMsMin)
+    items.exceededLimit ??= `a time to live in ms: ${ttlMs}, and the minimum is ${leaseTtlMsMin}`;
+  items.checkLimit("a time to live in ms", ttlMs, leaseTtlMsMax);
   return ttlMs;
 }
 
 function readLeaseIds(items: CommandReader): readonly number[] {
   const length = items.list("its list of leases is not an array");
-  if (length === 0 || length > keepAliveLeasesMax) throw new CommandFormatError(`it keeps ${length} leases alive`);
+  if (length === 0) throw new CommandFormatError("it keeps 0 leases alive");
+  items.checkLimit("leases to keep alive", length, keepAliveLeasesMax);
   const leaseIds: number[] = [];
   for (let left = length; left > 0; left -= 1) leaseIds.push(items.whole());
   return leaseIds;
@@ -192,8 +195,8 @@ function readLeaseIds(items: CommandReader): readonly number[] {
 
 function readDueLeases(items: CommandReader): readonly DueLease[] {
   const length = items.list("its list of due leases is not an array");
-  if (length === 0 || length % 2 !== 0 || length > 2 * expiredLeasesMax)
-    throw new CommandFormatError(`it ends ${length / 2} leases`);
+  if (length === 0 || length % 2 !== 0) throw new CommandFormatError(`it ends ${length / 2} leases`);
+  items.checkLimit("leases to expire", length / 2, expiredLeasesMax);
   const leases: DueLease[] = [];
   for (let left = length; left > 0; left -= 2) {
     const leaseId = items.whole();

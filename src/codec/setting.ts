@@ -28,14 +28,13 @@ export function readSettingChange(items: CommandReader): SettingChange {
   const value = items.contentOrNull();
   const expectedCode = items.whole();
   const expected = expectedCodes[expectedCode] ?? expectedCode - expectedCodes.length;
-  if (space === undefined || (value?.length ?? 0) > settingValueBytesMax)
-    throw new CommandFormatError("its setting is none");
+  if (space === undefined) throw new CommandFormatError(`its setting is of kind ${code}`);
+  items.checkLimit("bytes in the stored form of the token or cache group", value?.length ?? 0, settingValueBytesMax);
   return { space, name, value, expected };
 }
 
-/** Throws a `CommandFormatError` for what no setting can be called. */
 export function readSettingName(items: CommandReader): Uint8Array {
   const name = items.key();
-  if (name.length > settingNameBytesMax) throw new CommandFormatError("a setting has a name that none has");
+  items.checkLimit("UTF-8 bytes in the name", name.length, settingNameBytesMax);
   return name;
 }

@@ -32,17 +32,21 @@ export function writeTransaction(writer: CborWriter, { compares, success, failur
   }
 }
 
-/** The inverse of `writeTransaction`. Refuses what is above the bounds of limits.ts, too. */
+/** The inverse of `writeTransaction`. Checks the limits of limits.ts, too. */
 export function readTransaction(items: CommandReader): Transaction {
   const transaction = readNested(items, 0);
   const { operations, compares } = sizeOf(transaction);
-  if (operations > operationsMax || compares > comparesMax)
-    throw new CommandFormatError(`its transaction has ${operations} operations and ${compares} compares`);
+  items.checkLimit("operations in the transaction", operations, operationsMax);
+  items.checkLimit("compares in the transaction", compares, comparesMax);
   return transaction;
 }
 
 function readNested(items: CommandReader, depth: number): Transaction {
-  if (depth > operationsMax) throw new CommandFormatError("its transactions are nested too deeply");
+  if (depth > operationsMax) {
+    // Each level is an operation, so the caller finds too many. Skipping the rest bounds the stack.
+    items.skipItem();
+    return { compares: [], success: [], failure: [] };
+  }
   expectLength(items.list("its transaction is not an array"), 3);
   const compares: Compare[] = [];
   for (let left = items.list("its compares is not an array"); left > 0; left -= 1) compares.push(readCompare(items));
@@ -125,7 +129,8 @@ function readOperation(items: CommandReader, depth: number): TransactionOperatio
       const range = readRange(items);
       const order = items.boolean() ? "desc" : "asc";
       const limit = items.whole();
-      if (limit === 0 || limit > rangeLimitMax) throw new CommandFormatError(`a range of ${limit} items`);
+      if (limit === 0) throw new CommandFormatError("a range of 0 items");
+      items.checkLimit("items of a range", limit, rangeLimitMax);
       return { kind: "range", range, order, limit, values: items.boolean() };
     }
     case opcodes.delete:

@@ -3,6 +3,9 @@
  * The bounds of what commands may ask for. Part of the replicated machine: were they to differ between nodes, the
  * same command would change one and be refused by another. So they change with the cluster's level alone
  * (docs/architecture/members.md), and never for entries below the raise.
+ *
+ * `decodeCommand` checks the constants below. Logs of levels up to 4 may hold commands that exceed them. Those apply as
+ * no-ops, so a higher value would change what such a log means.
  */
 
 /** Operations of a transaction, in all branches, nested transactions and what is in them counted. */

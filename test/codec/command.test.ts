@@ -2,7 +2,7 @@ import { expect } from "chai";
 import fc from "fast-check";
 import { describe, it } from "mocha";
 import { decode, encode } from "../../src/codec/codec.ts";
-import { CommandFormatError, decodeCommand, encodeCommand } from "../../src/codec/command.ts";
+import { CommandFormatError, CommandLimitError, decodeCommand, encodeCommand } from "../../src/codec/command.ts";
 import { AssertionError } from "../../src/errors/assert.ts";
 import type { Command } from "../../src/kv/command.ts";
 import { anyCommand, wireOf } from "./command-wire.ts";
@@ -20,6 +20,7 @@ function refusal(content: Uint8Array): string {
     decodeCommand(content);
   } catch (error) {
     if (error instanceof CommandFormatError) return error.message.replace(/^.*understands: /, "");
+    if (error instanceof CommandLimitError) return `limit: ${error.message}`;
     throw error;
   }
   return "";
@@ -163,7 +164,7 @@ describe("bytes that are no command", () => {
           try {
             decoded = decodeCommand(changed);
           } catch (error) {
-            expect(error).to.be.instanceOf(CommandFormatError);
+            expect(error instanceof CommandFormatError || error instanceof CommandLimitError).to.equal(true);
             return;
           }
           expect(decode(encode(wireOf(decoded)))).to.deep.equal(decode(changed));
@@ -223,38 +224,69 @@ describe("bytes that are no command", () => {
     ["no pairs", [2, 5, 1, 3, []], "its pairs are not keys and values"],
     ["half a pair", [2, 5, 1, 3, [bytes("a")]], "its pairs are not keys and values"],
     ["a key twice", [2, 5, 1, 3, [bytes("a"), bytes("1"), bytes("a"), bytes("2")]], "it puts one key twice"],
-    ["a time to live below a second", [2, 5, 1, 7, 999], "a time to live of 999 ms"],
+    ["a time to live below a second", [2, 5, 1, 7, 999], "limit: a time to live in ms: 999, and the minimum is 1000"],
     [
       "a time to live above a year",
       [2, 5, 1, 4, bytes("k"), bytes("v"), 366 * 86_400_000, 0, 0],
-      "a time to live of 31622400000 ms",
+      "limit: a time to live in ms: 31622400000, and the limit is 31536000000",
     ],
     ["no leases to keep alive", [2, 5, 1, 8, []], "it keeps 0 leases alive"],
-    ["1001 leases to keep alive", [2, 5, 1, 8, Array(1001).fill(1)], "it keeps 1001 leases alive"],
+    [
+      "1001 leases to keep alive",
+      [2, 5, 1, 8, Array(1001).fill(1)],
+      "limit: leases to keep alive: 1001, and the limit is 1000",
+    ],
+    [
+      "4097 leases to expire",
+      [2, 5, 1, 13, Array(8194).fill(1)],
+      "limit: leases to expire: 4097, and the limit is 4096",
+    ],
+    [
+      "a name of 257 bytes",
+      [2, 5, 1, 14, 1, new Uint8Array(257), null, 0],
+      "limit: UTF-8 bytes in the name: 257, and the limit is 256",
+    ],
+    [
+      "a setting of 16 385 bytes",
+      [2, 5, 1, 14, 2, bytes("g"), new Uint8Array(16_385), 0],
+      "limit: bytes in the stored form of the token or cache group: 16385, and the limit is 16384",
+    ],
+    [
+      "a long name of an unknown kind of setting",
+      [2, 5, 1, 14, 9, new Uint8Array(257), null, 0],
+      "its setting is of kind 9",
+    ],
+    ["a long name before a malformed item", [2, 5, 1, 14, 1, new Uint8Array(257), 7, 0], "item 6 is not bytes"],
     ["a range to a number", [2, 5, 1, 5, bytes("a"), 1], "item 5 is not bytes"],
     ["an empty idempotency key", [2, 5, 1, 32, bytes(""), new Uint8Array(16), ...wire.slice(3)], "its key is empty"],
     [
       "an idempotency key of 129 bytes",
       [2, 5, 1, 32, new Uint8Array(129), new Uint8Array(16), ...wire.slice(3)],
-      "its idempotency key or hash has a length that neither has",
+      "limit: bytes in the idempotency key: 129, and the limit is 128",
     ],
     [
       "a hash of 15 bytes",
       [2, 5, 1, 32, bytes("i"), new Uint8Array(15), ...wire.slice(3)],
-      "its idempotency key or hash has a length that neither has",
+      "its request hash has 15 bytes",
     ],
     ...(
       [
         ["a session's id of 15 bytes", 15, 1, 1, "its session has an id that none has"],
         ["a number below the awaited one", 16, 4, 5, "it is write 4 of a session that awaits 5"],
         ["a session that awaits number 0", 16, 1, 0, "it is write 1 of a session that awaits 0"],
-        ["a number 4096 above the awaited one", 16, 4097, 1, "it is write 4097 of a session that awaits 1"],
+        [
+          "a number 4096 above the awaited one",
+          16,
+          4097,
+          1,
+          "limit: awaited writes of the session: 4097, and the limit is 4096",
+        ],
         [
           "a number of 16 digits",
           16,
           1e15,
           1e15,
-          "it is write 1000000000000000 of a session that awaits 1000000000000000",
+          "limit: the number of a write in its session: 1000000000000000, and the limit is 999999999999999",
         ],
       ] as const
     ).map(([what, idBytes, number, awaited, why]): [string, unknown[], string] => [
@@ -265,12 +297,12 @@ describe("bytes that are no command", () => {
     [
       "a transaction of 129 operations",
       [2, 5, 1, 6, [[], Array(129).fill([2, bytes("k")]), []]],
-      "its transaction has 129 operations and 0 compares",
+      "limit: operations in the transaction: 129, and the limit is 128",
     ],
     [
       "a transaction of 129 compares",
       [2, 5, 1, 6, [Array(129).fill([bytes("k"), 1, 0, 1]), [], []]],
-      "its transaction has 0 operations and 129 compares",
+      "limit: compares in the transaction: 129, and the limit is 128",
     ],
     ["a transaction of two branches", [2, 5, 1, 6, [[], []]], "it has 2 items instead of 3"],
     ["a compare of an unknown target", [2, 5, 1, 6, [[[bytes("k"), 4, 0, 1]], [], []]], "a compare of an unknown kind"],
@@ -281,9 +313,13 @@ describe("bytes that are no command", () => {
     [
       "a range of 10 001 items",
       [2, 5, 1, 6, [[], [[3, bytes("a"), null, false, 10_001, true]], []]],
-      "a range of 10001 items",
+      "limit: items of a range: 10001, and the limit is 10000",
     ],
-    ["transactions nested without end", [2, 5, 1, 6, nested(140)], "its transactions are nested too deeply"],
+    [
+      "transactions nested without end",
+      [2, 5, 1, 6, nested(140)],
+      "limit: operations in the transaction: 129, and the limit is 128",
+    ],
   ];
   for (const [what, wrong, message] of refused)
     it(`are refused for ${what}`, () => {

@@ -91,7 +91,7 @@ export const wireTargets: readonly Target[] = [
         encodeCommand({ origin: 7, sequence: 3, principal: { token: key, index: 5 }, operation }),
       ),
     ],
-    read: (bytes) => orRefused(["CommandFormatError"], () => decodeCommand(bytes)),
+    read: (bytes) => orRefused(["CommandFormatError", "CommandLimitError"], () => decodeCommand(bytes)),
     write: encodeCommand,
   },
   {

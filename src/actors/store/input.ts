@@ -94,4 +94,6 @@ export interface StoreEffects {
   /** A large batch was worked on and is not done yet: shown on the board, so that a busy store is not taken for a hung one. */
   readonly working: boolean;
   readonly tasks: readonly StoreTask[];
+  /** Lines for the node's log. */
+  readonly warnings: readonly string[];
 }

@@ -4,20 +4,32 @@
  */
 
 import { encode } from "../../codec/codec.ts";
-import { decodeCommand } from "../../codec/command.ts";
+import { CommandLimitError, decodeCommand } from "../../codec/command.ts";
 import { decodePacked, type EntryType, entryTypes } from "../../codec/entries.ts";
 import { assert, unreachable } from "../../errors/assert.ts";
 import type { MachineEntry } from "../../kv/machine.ts";
 import type { Apply } from "../protocol/raft-store.ts";
 
-/** Throws `CommandFormatError` for a command that this version does not understand: its node must not go on. */
-export function machineEntries({ entries, configurations }: Apply): MachineEntry[] {
+/**
+ * A command that exceeds a limit becomes a no-op, on every node alike, and `warn` is called. Throws `CommandFormatError`
+ * for a command that this version does not understand: the node must stop.
+ */
+export function machineEntries(
+  { firstIndex, entries, configurations }: Apply,
+  warn: (message: string) => void,
+): MachineEntry[] {
   let configured = 0;
-  return decodePacked(entries).map(([term, time, code, payload]): MachineEntry => {
+  return decodePacked(entries).map(([term, time, code, payload], offset): MachineEntry => {
     const type = code as EntryType;
     switch (type) {
       case entryTypes.command:
-        return { kind: "command", term, time, command: decodeCommand(payload) };
+        try {
+          return { kind: "command", term, time, command: decodeCommand(payload) };
+        } catch (error) {
+          if (!(error instanceof CommandLimitError)) throw error;
+          warn(`log entry ${firstIndex + offset} is rejected and changes nothing (${error.message})`);
+          return { kind: "noop", term, time };
+        }
       case entryTypes.noop:
         return { kind: "noop", term, time };
       case entryTypes.configuration: {

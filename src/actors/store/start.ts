@@ -123,7 +123,9 @@ class RunningStore implements RunningActor {
 
   #turn(inputs: readonly StoreInput[]): void {
     this.#turnBeganMs = performance.now();
-    carryOut(turn(this.#state, inputs), this.#hands);
+    const effects = turn(this.#state, inputs);
+    carryOut(effects, this.#hands);
+    for (const warning of effects.warnings) this.#context.supervisor.log("warn", warning);
   }
 
   #begin(task: StoreTask): void {

@@ -102,6 +102,7 @@ export interface Outbox {
   write: AppliedBatch | null;
   working: boolean;
   tasks: StoreTask[];
+  warnings: string[];
 }
 
 /** The store as its state was found on disk; the first turn sends what must be said first. */
@@ -166,5 +167,6 @@ function emptyOutbox(): Outbox {
     write: null,
     working: false,
     tasks: [],
+    warnings: [],
   };
 }

@@ -12,6 +12,7 @@ import { redoBytesMax } from "../../../src/storage/state/redo-file.ts";
 import {
   applyMessage,
   bytes,
+  command,
   configuration,
   configurationAt,
   metadata,
@@ -142,6 +143,19 @@ describe("the store's turn", () => {
     const other = new Stepped();
     other.raft(applyMessage([put(1, "a", "1")]));
     expect(() => other.raft(applyMessage([put(1, "a", "1")]))).to.throw(AssertionError);
+  });
+
+  it("applies a well-formed command beyond a limit as a no-op, warns, and goes on", async () => {
+    const store = new Stepped();
+    const name = new Uint8Array(258);
+    const beyond = command({ kind: "setting", space: "tokens", name, value: bytes("v"), expected: "any" }, 2);
+    const { warnings } = store.raft(applyMessage([put(1, "a", "1"), beyond, put(3, "b", "2")]));
+    expect(warnings).to.deep.equal([
+      "log entry 2 is rejected and changes nothing (UTF-8 bytes in the name: 258, and the limit is 256)",
+    ]);
+    const done = await store.finishWrite();
+    expect(done.applied).to.include({ appliedIndex: 3, revision: 2 });
+    expect(done.toIngress.map(({ kind }) => kind)).to.deep.equal(["batchApplied"]);
   });
 
   it("does not go on from a command that it does not understand, or from a damaged record", async () => {

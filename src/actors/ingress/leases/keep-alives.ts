@@ -8,7 +8,7 @@ import type { Parts } from "../parts.ts";
 import type { Ticket } from "../ticket.ts";
 import type { Holder, Wait } from "../waits.ts";
 import type { PendingWrite } from "../writes/batch.ts";
-import { lateness, queueFull } from "../writes/outcome.ts";
+import { lateness } from "../writes/outcome.ts";
 import type { Proposals } from "../writes/proposals.ts";
 
 interface PendingKeepAlive extends Wait {
@@ -77,8 +77,8 @@ export class KeepAlives implements Holder {
       }
     });
     for (const keepAlive of sharing) {
-      keepAlive.write = write;
-      if (write === null) out.answer(keepAlive.ticket, queueFull);
+      if ("code" in write) out.answer(keepAlive.ticket, write);
+      else keepAlive.write = write;
     }
   }
 

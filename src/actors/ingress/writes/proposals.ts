@@ -4,7 +4,7 @@
  * proposed again if it certainly was not and never will be applied (docs/architecture/reads-and-writes.md).
  */
 
-import { encodeCommand } from "../../../codec/command.ts";
+import { CommandFormatError, CommandLimitError, decodeCommand, encodeCommand } from "../../../codec/command.ts";
 import { assert } from "../../../errors/assert.ts";
 import type { Command } from "../../../kv/command.ts";
 import { resultFromWire } from "../../../kv/result.ts";
@@ -12,7 +12,7 @@ import type { ProposalAccepted, ProposalRefused } from "../../protocol/ingress-r
 import type { WireResult } from "../../protocol/store-ingress.ts";
 import { ById } from "../by-id.ts";
 import type { Parts } from "../parts.ts";
-import type { Refusal } from "../refusal.ts";
+import { type Refusal, refusal } from "../refusal.ts";
 import type { Outcome } from "../request.ts";
 import { Ticket } from "../ticket.ts";
 import type { Holder } from "../waits.ts";
@@ -77,27 +77,29 @@ export class Proposals implements Holder {
     if (space.refusing && addsData(request.operation)) {
       return this.#parts.out.refuse(ticket, "STORAGE_FULL", storageFullDetail(space));
     }
-    if (this.#enqueue(ticket, request, deadlineMs, null) === null) this.#parts.out.answer(ticket, queueFull);
+    const queued = this.#enqueue(ticket, request, deadlineMs, null);
+    if ("code" in queued) this.#parts.out.answer(ticket, queued);
   }
 
-  /** A write that several requests share; `onOutcome` is called once. Null when there is no room. */
-  onShared(request: WriteRequest, deadlineMs: number, onOutcome: OnOutcome): PendingWrite | null {
+  /** A write that several requests share; `onOutcome` is called once. It is not called for a rejected one. */
+  onShared(request: WriteRequest, deadlineMs: number, onOutcome: OnOutcome): PendingWrite | Refusal {
     return this.#enqueue(new Ticket(), request, deadlineMs, onOutcome);
   }
 
-  /** Null when there is no room. */
   #enqueue(
     ticket: Ticket,
     { operation, principal, idempotency }: WriteRequest,
     deadlineMs: number,
     onOutcome: OnOutcome | null,
-  ): PendingWrite | null {
+  ): PendingWrite | Refusal {
     const { origin, pendingBytesMax } = this.#parts.limits;
     const sequence = ++this.#lastSequence;
     const keyed = idempotency !== undefined;
     const named = keyed ? { origin, sequence, idempotency, operation } : { origin, sequence, operation };
     const command = encodeCommand(principal === undefined ? named : { ...named, principal });
-    if (this.#bytes + command.length > pendingBytesMax) return null;
+    const undecodable = decodingRefusal(command);
+    if (undecodable !== null) return undecodable;
+    if (this.#bytes + command.length > pendingBytesMax) return queueFull;
     const write: PendingWrite = {
       ticket,
       deadlineMs,
@@ -307,9 +309,9 @@ export class Proposals implements Holder {
     this.#refuse(write, lateness(write, this.#parts.node, stopping));
   }
 
-  #refuse(write: PendingWrite, refusal: Refusal): void {
+  #refuse(write: PendingWrite, refused: Refusal): void {
     this.#settle(write);
-    if (write.awaited) this.#tell(write, refusalFor(write, refusal));
+    if (write.awaited) this.#tell(write, refusalFor(write, refused));
   }
 
   /** Forgets the write. */
@@ -319,5 +321,18 @@ export class Proposals implements Holder {
     this.#bySequence.delete(write.sequence);
     this.#parts.waits.end(write.ticket);
     if (write.batch !== null) this.#underWay.leave(write.batch, write);
+  }
+}
+
+/** Runs the decoder that every store will run, so that no command enters the log which a store cannot read. */
+function decodingRefusal(command: Uint8Array): Refusal | null {
+  try {
+    decodeCommand(command);
+    return null;
+  } catch (error) {
+    if (error instanceof CommandLimitError)
+      return refusal("BAD_REQUEST", `the request exceeds a limit (${error.message})`);
+    if (error instanceof CommandFormatError) return refusal("BAD_REQUEST", `the request is ${error.message}`);
+    throw error;
   }
 }
