@@ -23,6 +23,7 @@ import {
   firstWords,
   formatVersions,
   lineBytesMax,
+  payloadBytesMax,
 } from "./format.ts";
 
 const versions: readonly number[] = Object.values(formatVersions);
@@ -239,7 +240,10 @@ async function readBlock(source: Source): Promise<{ readonly kind: number; reado
   const kind = head.readUInt8(0);
   const known: readonly number[] = Object.values(blockKinds);
   if (!known.includes(kind)) throw source.refusal(`is damaged: no block begins at byte ${at}`);
-  const payload = await source.take(head.readUInt32BE(1), at);
+  const bytes = head.readUInt32BE(1);
+  if (bytes > payloadBytesMax)
+    throw source.refusal(`is damaged: the block at byte ${at} has an impossible length, ${bytes} bytes`);
+  const payload = await source.take(bytes, at);
   if (checksumOf(kind, payload) !== head.readUInt32BE(5))
     throw source.refusal(`is damaged: the checksum of the block at byte ${at} is wrong`);
   return { kind, payload };

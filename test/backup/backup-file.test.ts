@@ -73,6 +73,15 @@ describe("a backup file", () => {
     }
   });
 
+  it("is rejected for an impossible length before the block is read", async () => {
+    const at = new BackupEncoder().head(header).length;
+    const flipped = Buffer.from(whole);
+    flipped.writeUInt32BE(2 ** 31, at + 1);
+    expect(await refusalOf(flipped)).to.equal(
+      `is damaged: the block at byte ${at} has an impossible length, ${2 ** 31} bytes`,
+    );
+  });
+
   it("is refused when a whole block is missing, and when something follows its end", async () => {
     const encoder = new BackupEncoder();
     const [head, lost] = [encoder.head(header), encoder.keys(first)];

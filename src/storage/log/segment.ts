@@ -24,6 +24,8 @@ const lengthOffset = 12;
 const checksumOffset = 16;
 /** What is read of a head to know how long it is. */
 export const headPrefixBytes: number = checksumOffset + checksumBytes;
+/** No checksum covers a head's length before it is used. Only the members make a head large; a snapshot allows them 4 MiB. */
+const headBodyBytesMax = 8 * 1024 * 1024;
 
 const markBytes = 8;
 export const writeHeadBytes = 20;
@@ -90,7 +92,9 @@ export function measureSegmentHead(prefix: Buffer): number | string {
   if (!prefix.subarray(0, magic.length).equals(magic)) return "it does not begin as a segment does";
   const version = prefix.readUInt32BE(versionOffset);
   if (version !== segmentVersion) return `its format version is ${version}, this node reads ${segmentVersion}`;
-  return headPrefixBytes + prefix.readUInt32BE(lengthOffset);
+  const bodyBytes = prefix.readUInt32BE(lengthOffset);
+  if (bodyBytes > headBodyBytesMax) return `its head has an impossible length, ${bodyBytes} bytes`;
+  return headPrefixBytes + bodyBytes;
 }
 
 /** Null when it does not verify. Nothing in it is a view of `bytes`. */

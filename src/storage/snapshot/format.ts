@@ -56,6 +56,8 @@ export const trailerRestBytes = 44;
 export const blockDigestBytes = 16;
 /** Rows of one block, inflated: it ends with the first that reach this. */
 export const blockBytesTarget: number = 1024 * 1024;
+/** Bounds what a damaged length makes a reader allocate. The largest row is a chunk of history with two values of 8 MiB. */
+const blockBytesMax = 64 * 1024 * 1024;
 const formatVersion = 1;
 const headerBytesMax = 4 * 1024 * 1024;
 const magic = new TextEncoder().encode("BALSASNP");
@@ -121,11 +123,15 @@ export function encodeBlockHead(head: BlockHead): Uint8Array {
   return bytes;
 }
 
+/** Throws `SnapshotFormatError` for a length that no block has. */
 export function decodeBlockHead(bytes: Uint8Array): BlockHead {
   const view = new DataView(bytes.buffer, bytes.byteOffset);
+  const [deflatedBytes, inflatedBytes] = [view.getUint32(0), view.getUint32(4)];
+  const longest = Math.max(deflatedBytes, inflatedBytes);
+  if (longest > blockBytesMax) throw new SnapshotFormatError(`a block has an impossible length, ${longest} bytes`);
   return {
-    deflatedBytes: view.getUint32(0),
-    inflatedBytes: view.getUint32(4),
+    deflatedBytes,
+    inflatedBytes,
     rows: view.getUint32(8),
     digest: bytes.subarray(12, blockHeadBytes),
   };

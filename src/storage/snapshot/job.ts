@@ -96,7 +96,7 @@ function inspect(file: number): SnapshotHeader {
     headBytes.set(length);
     headBytes.set(take(blockHeadBytes - 4), 4);
     const head = decodeBlockHead(headBytes);
-    if (!isSame(digestOf(take(boundedBytes(file, head.deflatedBytes, offset))), head.digest))
+    if (!isSame(digestOf(take(head.deflatedBytes)), head.digest))
       throw new SnapshotFormatError(`the checksum of block ${blocks + 1} is wrong`);
     whole.update(headBytes);
     blocks++;
@@ -109,13 +109,6 @@ function inspect(file: number): SnapshotHeader {
     throw new SnapshotFormatError("the checksum of the whole is wrong");
   if (readSync(file, new Uint8Array(1), 0, 1, offset) !== 0) throw new SnapshotFormatError("bytes follow its end");
   return decodeHeader(header);
-}
-
-/** A damaged length must not allocate more than the file can hold. */
-function boundedBytes(file: number, bytes: number, offset: number): number {
-  if (bytes > 0 && readSync(file, new Uint8Array(1), 0, 1, offset + bytes - 1) === 0)
-    throw new SnapshotFormatError("it is cut off");
-  return bytes;
 }
 
 function digestOf(bytes: Uint8Array): Uint8Array {

@@ -17,6 +17,8 @@ const sealBytes = 5;
 /** Added to a checksum that is stored, so that one over bytes that hold checksums stays a good one. */
 const maskDelta = 0xa282ead8;
 const notCompressed = 0;
+/** Bounds what a damaged footer makes `read` allocate. A block ends with the first row above 64 KiB; a row has 17 MiB at most. */
+const blockBytesMax = 64 * 1024 * 1024;
 
 /** Where a block begins, and how long it is without its seal. */
 interface Handle {
@@ -79,6 +81,7 @@ function blocksOf(index: Buffer): readonly Handle[] {
 
 function readBlock(file: number, { offset, bytes }: Handle, end: number): Buffer {
   if (offset + bytes + sealBytes > end) throw new Damage("a block reaches beyond its end");
+  if (bytes > blockBytesMax) throw new Damage(`the block at ${offset} has an impossible length, ${bytes} bytes`);
   const sealed = read(file, { offset, bytes: bytes + sealBytes });
   const sum = crc32c(sealed.subarray(0, bytes + 1));
   const masked = (((sum >>> 15) | (sum << 17)) + maskDelta) >>> 0;

@@ -136,6 +136,9 @@ describe("a damaged segment of the log", () => {
     expect(await messageOf((copy) => copy.file(first).writeUInt32BE(7, 8))).to.equal(
       `memory/${first} is damaged: its format version is 7, this node reads 1`,
     );
+    expect(await messageOf((copy) => copy.file(first).writeUInt32BE(2 ** 31, 12))).to.equal(
+      `memory/${first} is damaged: its head has an impossible length, ${2 ** 31} bytes`,
+    );
     expect(await messageOf((copy) => copy.file(first).fill(0, 40, 45))).to.equal(
       `memory/${first} is damaged: at byte 0, its head does not verify`,
     );

@@ -4,7 +4,9 @@ import { describe, it } from "mocha";
 import { encode } from "../../../src/codec/codec.ts";
 import { emptyMeta, encodeMeta } from "../../../src/kv/meta.ts";
 import {
+  decodeBlockHead,
   decodeHeader,
+  encodeBlockHead,
   encodeHead,
   fixedHeadBytes,
   headerBytesOf,
@@ -81,6 +83,18 @@ describe("the head of a snapshot", () => {
     it(`is refused ${what}`, () => {
       expect(() => decodeHeader(bytes)).to.throw(SnapshotFormatError);
     });
+});
+
+describe("the head of a block", () => {
+  const head = { deflatedBytes: 17 * 2 ** 20, inflatedBytes: 18 * 2 ** 20, rows: 1, digest: new Uint8Array(16) };
+
+  it("may describe the largest row, and nothing far beyond it", () => {
+    expect(decodeBlockHead(encodeBlockHead(head))).to.deep.equal(head);
+    for (const length of ["deflatedBytes", "inflatedBytes"]) {
+      const bytes = encodeBlockHead({ ...head, [length]: 2 ** 31 });
+      expect(() => decodeBlockHead(bytes), length).to.throw(SnapshotFormatError, "impossible length");
+    }
+  });
 });
 
 describe("the rows of a block", () => {

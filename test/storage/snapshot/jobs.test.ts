@@ -79,7 +79,10 @@ describe("a snapshot file whose length is damaged", () => {
     new DataView(block.buffer).setUint32(0, 0xffff_fff0);
     await writeFile(path, Buffer.concat([head, block]));
     const before = process.memoryUsage().arrayBuffers;
-    expect(inspectSnapshot(path)).to.deep.equal({ header: null, reason: "not a whole snapshot: it is cut off" });
+    expect(inspectSnapshot(path)).to.deep.equal({
+      header: null,
+      reason: "not a whole snapshot: a block has an impossible length, 4294967280 bytes",
+    });
     expect(process.memoryUsage().arrayBuffers - before).to.be.below(64 * 1024 * 1024);
   });
 

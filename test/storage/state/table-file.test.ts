@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, readdirSync, readFileSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
 import { Level } from "level";
@@ -34,6 +34,15 @@ describe("a table of LevelDB", () => {
   it("is whole as it was written", async () => {
     expect(inspectTable(await tableOf(1))).to.equal(null);
     expect(inspectTable(await tableOf(500))).to.equal(null);
+  });
+
+  it("is damaged when its footer names a block of gigabytes, also in a file of that size", async () => {
+    const path = await tableOf(1);
+    const footer = readFileSync(path).subarray(-48).fill(0, 0, 40);
+    footer.set([0, 0x80, 0x80, 0x80, 0x80, 8]); // Two varints: 2^31 bytes at offset 0.
+    truncateSync(path, 3 * 2 ** 30);
+    appendFileSync(path, footer);
+    expect(inspectTable(path)).to.equal(`the block at 0 has an impossible length, ${2 ** 31} bytes`);
   });
 
   it("is damaged wherever a bit flips, and wherever it is cut", async () => {
