@@ -22,8 +22,6 @@ const writers = 16;
 const churnedKeys = 500;
 const beforeMs = 2_000;
 const gapMsMax = 2_000;
-/** By which a restore raises revisions (docs/backup.md). */
-const margin = 1_000_000_000_000;
 
 interface Backup {
   readonly node: StagedNode;
@@ -149,10 +147,14 @@ async function compare(
   try {
     stage.say(`comparing it with revision ${revision}`);
     const found = new Set<string>();
+    // A restore raises all revisions by one offset (docs/backup.md). Nothing has been written since.
+    await restored.get("churn/0");
+    const offset = restored.revision - revision;
     const { same, different } = await differences(
       old.list({ prefix: "" }, { revision }),
       restored.list({ prefix: "" }),
       found,
+      offset,
     );
     const missing = report.ackedAt.reduce((count, ackedAt, at) => {
       const key = keyOf("backup", report.writer[at] ?? 0, report.sequence[at] ?? 0);
@@ -183,24 +185,26 @@ async function differences(
   before: AsyncGenerator<Item, void, void>,
   after: AsyncGenerator<Item, void, void>,
   found: Set<string>,
+  offset: number,
 ): Promise<{ readonly same: number; readonly different: number }> {
   let [same, different] = [0, 0];
   for (;;) {
     const [{ value: one }, { value: other }] = await Promise.all([before.next(), after.next()]);
     if (one === undefined && other === undefined) return { same, different };
     if (other !== undefined) found.add(textOf(other.key));
-    if (one !== undefined && other !== undefined && isRestored(one, other)) same++;
+    if (one !== undefined && other !== undefined && isRestored(one, other, offset)) same++;
     else different++;
   }
 }
 
-function isRestored(before: Item, after: Item): boolean {
+function isRestored(before: Item, after: Item, offset: number): boolean {
   return (
+    offset > 0 &&
     Buffer.compare(before.key, after.key) === 0 &&
     Buffer.compare(before.value, after.value) === 0 &&
     before.version === after.version &&
-    before.createRevision + margin === after.createRevision &&
-    before.modRevision + margin === after.modRevision
+    before.createRevision + offset === after.createRevision &&
+    before.modRevision + offset === after.modRevision
   );
 }
 

@@ -41,11 +41,13 @@ export interface Restored extends WholeBackup {
   readonly newClusterId: string;
   /** Of the new cluster: all before it is compacted. */
   readonly newRevision: number;
+  /** The number of tokens in the backup, whether or not they were restored. */
+  readonly tokens: number;
 }
 
 /**
  * Verifies the whole file first, then writes. The identity comes last: a directory that was not finished is refused by a
- * node. Throws a `BackupFormatError` for the file, a `StartError` for the directory, and a `StorageError` when the disk
+ * node. Throws a `BackupFormatError` for the file, a `StartError` for the directory or the clock, and a `StorageError` when the disk
  * fails; then nothing is left behind.
  */
 export async function restoreCluster(options: RestoreOptions): Promise<Restored> {
@@ -64,7 +66,11 @@ export async function restoreCluster(options: RestoreOptions): Promise<Restored>
       if (!isNothing(name)) await rm(join(directory.path, name), { recursive: true, force: true });
     throw cause;
   }
-  return { ...survey.whole, newClusterId: clusterId, newRevision: survey.meta.revision };
+  return restoredFrom(survey, clusterId);
+}
+
+export function restoredFrom({ whole, meta, tokens }: SurveyedBackup, newClusterId: string): Restored {
+  return { ...whole, newClusterId, newRevision: meta.revision, tokens };
 }
 
 /** Makes log and snapshot of a cluster whose only member is the owner. The identity is for the caller to write, last. */
@@ -83,6 +89,7 @@ export async function fillFromBackup(
     learnersNext: [],
     autoLeave: false,
     members: { [nodeId]: member },
+    ...(survey.level > 1 ? { level: survey.level } : {}),
   };
   const jobs = new PoolJobs(threadEntry("job").href);
   try {

@@ -52,7 +52,7 @@ describe("the commands for backups and copies", function () {
 
     const data = join(directory, "n1");
     const restored = await run("snapshot", "restore", file, "--id", "n1", "--data", data);
-    expect(restored.stdout.toString()).to.match(/^clusterId=\S+ revision=1000000000004 keys=4 leases=1\n$/);
+    expect(restored.stdout.toString()).to.match(/^clusterId=\S+ revision=1\d{14} keys=4 leases=1\n$/);
     expect(restored.stderr).to.include(`balsa serve --id n1 --data ${data}\n`);
     expect(readdirSync(data).sort()).to.deep.equal([
       "begun",

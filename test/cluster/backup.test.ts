@@ -9,8 +9,6 @@ import { type Restored, restoreCluster } from "../../src/cluster/restore.ts";
 import { saveBackup } from "../../src/cluster/save-backup.ts";
 import { BalsaError } from "../../src/errors/balsa-error.ts";
 
-const margin = 1_000_000_000_000;
-
 async function codeOf(work: Promise<unknown>): Promise<string> {
   return await work.then(
     () => "none",
@@ -77,6 +75,9 @@ describe("a cluster that is begun from a backup", function () {
       .to.match(/^[0-9a-f]{32}$/)
       .and.not.equal(saved.clusterId);
 
+    const margin = restored.newRevision - saved.revision;
+    expect(restored.newRevision).to.be.above(1e14);
+
     const first = await start("n1");
     const { client } = first;
     const found = await itemsOf(client);
@@ -105,6 +106,35 @@ describe("a cluster that is begun from a backup", function () {
     expect(await codeOf(client.get("k/1", { revision: saved.revision }))).to.equal("COMPACTED");
     expect(await codeOf(client.watch({ prefix: "" }, { since: saved.revision }).next())).to.equal("COMPACTED");
     expect(await codeOf(client.leases.keepAlive(lease))).to.equal("LEASE_NOT_FOUND");
+  });
+
+  it("starts above a cluster that was restored from the same backup before", async () => {
+    const restart = async (): Promise<BalsaNode> => {
+      await Promise.all(nodes.splice(0).map((node) => node.close()));
+      rmSync(join(directory, "n1"), { recursive: true, force: true });
+      await restore(join(directory, "n1"));
+      return await start("n1");
+    };
+    await saveBackup(backup, () => old.client.snapshot());
+    const earlier = await restart();
+    await earlier.client.put("k/1", "earlier");
+    const { revision } = earlier.client;
+    const granted = await earlier.client.leases.grant("1h");
+    const { appliedIndex } = earlier.standing;
+
+    const later = await restart();
+    const { client } = later;
+    expect(later.standing.appliedIndex).to.be.above(appliedIndex);
+    expect(await codeOf(client.watch({ prefix: "" }, { since: revision }).next())).to.equal("COMPACTED");
+    await client.put("k/1", "later");
+    expect(client.revision).to.be.above(revision);
+    const condition = { modRevision: revision };
+    expect(await codeOf(client.put("k/1", "lost", { condition }))).to.equal("PRECONDITION_FAILED");
+    await client.leases.grant("1h");
+    const ids: number[] = [];
+    for await (const { id } of client.leases.list()) ids.push(Number(id));
+    expect(new Set(ids).size).to.equal(3);
+    expect(Math.min(...ids)).to.be.above(Number(granted.id));
   });
 
   it("holds cache groups, and tokens only if both who makes it and who restores it want them", async () => {
@@ -169,6 +199,39 @@ describe("a cluster that is begun from a backup", function () {
     const { storage } = await second.client.status(new URL(second.httpUrl));
     // The sum over no keys: what was restored was summed as what was deleted.
     expect(storage).to.include({ stateHash: 0, leases: 0 });
+  });
+
+  /** Restores with the wall clock at `timeMs`. */
+  async function restoreAt(timeMs: number, data: string): Promise<Restored> {
+    const { now } = Date;
+    Date.now = () => timeMs;
+    return await restore(data).finally(() => {
+      Date.now = now;
+    });
+  }
+
+  it("works with the highest numbers that a restore gives, and its backup is rejected while the clock is behind", async () => {
+    for (const id of ["n1", "n2"]) rmSync(join(directory, id), { recursive: true, force: true });
+    const { newRevision } = await restoreAt(Date.UTC(2065, 11, 31), join(directory, "n1"));
+    const first = await start("n1");
+    const { client } = await start("n2", first.httpUrl);
+    const watch = client.watch({ prefix: "high/" }, { since: newRevision });
+    const { id } = await client.leases.grant("1h");
+    expect(id).to.match(/^\d{16}$/);
+    await client.put("high/1", "held", { lease: id });
+    await client.leases.keepAlive(id);
+    expect(await client.getItem("high/1")).to.include({ lease: id, modRevision: newRevision + 1 });
+    await client.leases.revoke(id);
+    const changes = [(await watch.next()).value, (await watch.next()).value];
+    expect(changes.map((change) => change?.revision)).to.deep.equal([newRevision + 1, newRevision + 2]);
+    await watch.return();
+    expect(await (await fetch(`${first.httpUrl}/metrics`)).text()).to.include(` ${newRevision + 2}\n`);
+
+    await saveBackup(backup, () => client.snapshot());
+    expect(await codeOf(restoreAt(Date.UTC(2065, 11, 30), join(directory, "behind")))).to.match(
+      /^StartError: .* clock, which shows 2065-12-30/,
+    );
+    expect(readdirSync(directory)).not.to.include("behind");
   });
 
   it("is not begun from a damaged file, nor where something is", async () => {

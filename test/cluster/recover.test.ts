@@ -86,7 +86,7 @@ describe("balsa recover", function () {
     expect(readdirSync(survivor.addresses.data)).to.not.include("recovery");
 
     const done = await recover("--yes");
-    expect(done.stdout.toString(), done.stderr).to.match(/^clusterId=\S+ revision=10000000\d+ keys=\d+ leases=0\n$/);
+    expect(done.stdout.toString(), done.stderr).to.match(/^clusterId=\S+ revision=1\d{14} keys=\d+ leases=0\n$/);
     await survivor.start("--bootstrap");
     for (const value of acknowledged) expect(await get(survivor, `key-${value}`)).to.equal(value);
     const { members } = await fetchJson(`${survivor.url}/cluster/members`);

@@ -26,8 +26,8 @@ Example:
 
 const restoreHelp = `
 The file is verified before anything is written. Without --into, --data becomes the directory of the first node of a new
-cluster. Other nodes join it on empty directories. Its revisions are higher by 1000000000000, and older ones cannot be read.
-Conditions, watches, leases and fences of the old cluster are not valid there.
+cluster. Other nodes join it on empty directories. It takes its first revision from this machine's clock, which must be right.
+Older revisions cannot be read. Conditions, watches, leases and fences of earlier clusters are not valid there.
 
 With --into, the keys are put into a running cluster. No keys may exist there under --prefix.
 

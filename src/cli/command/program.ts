@@ -36,8 +36,8 @@ For a cluster that has lost a majority of its voters for good. Run it on the dir
 runs. The node becomes the only member of a new cluster, with all that it had; the others join it on empty directories.
 What only the lost nodes had is lost, also acknowledged writes: choose the node with the highest revision (balsa status).
 
-Revisions are higher by 1000000000000 in the new cluster. Conditions, watches, leases and fences of the old one are not
-valid there. Without a terminal, --yes is required.
+The new cluster takes its first revision from this machine's clock, which must be right. Conditions, watches, leases and
+fences of the old one are not valid there. Without a terminal, --yes is required.
 
 Example:
   balsa recover --data ./data/n1`;

@@ -12,7 +12,7 @@ import type { BackupFile } from "../../backup/backup-file.ts";
 import { type DirectoryIdentity, layOut, recoveryIn } from "../../storage/data-directory.ts";
 import { removeDurably, renameDurably } from "../../storage/files.ts";
 import { surveyBackup } from "../../storage/snapshot/backup-state.ts";
-import { fillFromBackup, type Restored } from "../restore.ts";
+import { fillFromBackup, type Restored, restoredFrom } from "../restore.ts";
 
 const ending = ".replaced";
 
@@ -35,7 +35,7 @@ export async function switchOver(
   for (const path of await replacedPaths(root)) await putAside(path);
   await fillFromBackup(await layOut(root, null), survey, identity);
   await renameDurably(join(recoveryIn(root), "identity.json"), join(root, "identity.json"));
-  return { ...survey.whole, newClusterId: identity.clusterId, newRevision: survey.meta.revision };
+  return restoredFrom(survey, identity.clusterId);
 }
 
 /** All that belongs to the old cluster. How long the node keeps a promise to a leader (`vote-hold`) stays. */

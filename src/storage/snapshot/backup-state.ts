@@ -2,10 +2,10 @@
  * @module
  * From a backup to the state that a new cluster begins with.
  *
- * Nothing that was learned from the old cluster holds in the new one. Revisions and ids of leases are raised above all
- * that the old one has given or will give, and everything below is compacted. So an old condition fails, an old watch is
- * told to begin anew, an old lease is unknown, and an old fence is lower than every new one. The order of revisions
- * stays, which locks and elections go by.
+ * Nothing that was learned from an earlier cluster holds in the new one. It starts above all earlier revisions and lease
+ * ids (`start-position.ts`), and everything below is compacted. So an old condition fails, an old watch must start again, an
+ * old lease is unknown, and an old fence is lower than every new one. The revisions of all keys are raised by one offset,
+ * because locks and elections depend on their order.
  */
 
 import { crc32 } from "node:zlib";
@@ -16,8 +16,9 @@ import {
   readBackup,
   type WholeBackup,
 } from "../../backup/backup-file.ts";
-import type { BackupKey, BackupLease, BackupTotals } from "../../backup/format.ts";
+import type { BackupHeader, BackupKey, BackupLease, BackupTotals } from "../../backup/format.ts";
 import { encode } from "../../codec/codec.ts";
+import { operationLevels } from "../../codec/level.ts";
 import { attachmentKey, currentKey, dueKey, leaseKey } from "../../kv/keys.ts";
 import { encodeLease } from "../../kv/lease.ts";
 import { operationsMax } from "../../kv/limits.ts";
@@ -32,23 +33,56 @@ import { snapshotStepBytes } from "../state/state-storage.ts";
 import type { SnapshotHeader } from "./format.ts";
 import type { SnapshotJobs } from "./jobs.ts";
 import type { SnapshotDirectory } from "./snapshot-directory.ts";
+import { requireClockAbove, type StartPosition, startPositionAt } from "./start-position.ts";
 import { type SnapshotRows, writeSnapshot } from "./write-snapshot.ts";
 
-/** Decimal, so that people still read the old revision in the new one. At 10 000 writes a second it lasts three years. */
-export const revisionMargin = 1_000_000_000_000;
-/** The same for places in the log, from which the ids of leases come. */
-const indexMargin = 10_000_000_000;
-const leasesPerIndex = operationsMax;
-const leaseMargin = indexMargin * leasesPerIndex;
-/** Clients and tools read revisions of up to 15 digits. */
-const revisionMax = 999_999_999_999_999;
 /** The new cluster's first; its first leader is elected in the next. */
 const firstTerm = 1;
 const nothing = new Uint8Array(0);
 
-interface LeaseLoad {
-  readonly keys: number;
-  readonly bytes: number;
+/** A lease of the backup, as the new cluster has it. */
+interface RestoredLease {
+  readonly id: number;
+  /** The keys that are attached to it, and their size. */
+  keys: number;
+  bytes: number;
+}
+
+/** Maps the revisions and lease ids of a backup to those of the new cluster. */
+class Renumbering {
+  readonly #start: StartPosition;
+  readonly #revisionOffset: number;
+  /** By old id. */
+  readonly #leases = new Map<number, RestoredLease>();
+
+  constructor(header: BackupHeader, nowMs: number) {
+    this.#start = startPositionAt(nowMs);
+    this.#revisionOffset = this.#start.revision - header.revision;
+  }
+
+  get leaseCount(): number {
+    return this.#leases.size;
+  }
+
+  /** The last log index that the ids of the restored leases belong to. New leases get the ids of later ones. */
+  get lastIndex(): number {
+    return this.#start.index + Math.floor(this.#leases.size / operationsMax);
+  }
+
+  revision(old: number): number {
+    return old + this.#revisionOffset;
+  }
+
+  /** Ids are assigned on first use, from the start index up. An offset could give an id that an earlier cluster has used. */
+  lease(oldId: number): RestoredLease {
+    const lease = this.#leases.get(oldId) ?? {
+      id: this.#start.index * operationsMax + this.#leases.size,
+      keys: 0,
+      bytes: 0,
+    };
+    this.#leases.set(oldId, lease);
+    return lease;
+  }
 }
 
 /** What the whole file says of the state in it. */
@@ -57,37 +91,57 @@ export interface SurveyedBackup {
   readonly whole: WholeBackup;
   /** Where the new state stands: at a revision of which nothing before can be asked for. */
   readonly meta: StateMeta;
-  /** What is attached to each lease that has keys, by its old id. */
-  readonly loads: ReadonlyMap<number, LeaseLoad>;
+  readonly renumbering: Renumbering;
   /** Those that the new cluster is to have. */
   readonly settings: readonly PlainSetting[];
+  /** The number of tokens in the file, whether or not they are restored. */
+  readonly tokens: number;
+  /** The lowest cluster level that can read the new state. */
+  readonly level: number;
 }
 
-/** Reads and verifies all of it. Throws a `BackupFormatError`; `onRead` is told of each block. */
+/**
+ * Reads and verifies all of it; `onRead` is told of each block. Throws a `BackupFormatError` for the file, and a `StartError`
+ * if the clock is behind it.
+ */
 export async function surveyBackup(
   path: string,
   withTokens: boolean,
   onRead: (file: BackupFile) => void,
 ): Promise<SurveyedBackup> {
-  const settings: PlainSetting[] = [];
-  const loads = new Map<number, LeaseLoad>();
+  const nowMs = Date.now();
+  const renumbering = new Renumbering(await readBackupHeader(path), nowMs);
+  const found: PlainSetting[] = [];
   let stateHash = 0;
-  let loadedLeases = 0;
   const whole = await readBackup(path, (block, file) => {
     onRead(file);
-    if (block.kind === "leases") loadedLeases += block.leases.filter(({ leaseId }) => loads.has(leaseId)).length;
-    else if (block.kind === "settings")
-      settings.push(...block.settings.filter(({ space }) => withTokens || space !== "tokens"));
+    if (block.kind === "leases") for (const { leaseId } of block.leases) renumbering.lease(leaseId);
+    else if (block.kind === "settings") found.push(...block.settings);
     else {
       for (const key of block.keys) {
-        const { row, hash } = recordOf(key);
+        const { row, hash } = recordOf(key, renumbering);
         stateHash = exchangeHash(stateHash, 0, hash);
-        if (key.leaseId !== 0) addLoad(loads, key, row.length);
+        if (key.leaseId === 0) continue;
+        const lease = renumbering.lease(key.leaseId);
+        lease.keys += 1;
+        lease.bytes += leaseBytesOf(key.key, row.length);
       }
     }
   });
-  if (loadedLeases !== loads.size) throw new BackupFormatError(path, "is damaged: it lacks leases of its keys");
-  return { path, whole, meta: metaOf(path, whole, stateHash), loads, settings };
+  if (renumbering.leaseCount !== whole.leases)
+    throw new BackupFormatError(path, "is damaged: it lacks leases of its keys");
+  // Only now is the header verified: a damaged revision must not be reported as a wrong clock.
+  requireClockAbove(whole, nowMs);
+  const settings = found.filter(({ space }) => withTokens || space !== "tokens");
+  const tokens = found.filter(({ space }) => space === "tokens").length;
+  const level = settings.length > 0 ? operationLevels.setting : operationLevels.put;
+  return { path, whole, meta: metaOf(whole, renumbering, stateHash), renumbering, settings, tokens, level };
+}
+
+async function readBackupHeader(path: string): Promise<BackupHeader> {
+  const file = await BackupFile.open(path);
+  await file.close();
+  return file.header;
 }
 
 /** Makes the snapshot that the log of the new cluster starts after. Durable when it resolves. */
@@ -142,7 +196,7 @@ class RestoredRows implements SnapshotRows {
       if (value.kind === "settings") continue;
       const made =
         value.kind === "keys"
-          ? value.keys.flatMap(rowsOfKey)
+          ? value.keys.flatMap((key) => rowsOfKey(key, this.#survey.renumbering))
           : value.leases.flatMap((lease) => this.#rowsOfLease(lease));
       for (const row of made) bytes += row.key.length + row.value.length;
       rows.push(...made);
@@ -152,47 +206,42 @@ class RestoredRows implements SnapshotRows {
 
   /** It has its whole time to live again, from the first leader's term on. */
   #rowsOfLease({ leaseId, ttlMs, implicit }: BackupLease): readonly Row[] {
-    const { keys, bytes } = this.#survey.loads.get(leaseId) ?? { keys: 0, bytes: 0 };
-    const key = leaseKey(leaseId + leaseMargin);
+    const { id, keys, bytes } = this.#survey.renumbering.lease(leaseId);
+    const key = leaseKey(id);
     const lease = { ttlMs, implicit, renewedTime: 0, renewal: 0, keys, bytes };
     return [
       { key, value: encodeLease(key, lease, crc32) },
-      { key: dueKey(ttlMs, leaseId + leaseMargin), value: nothing },
+      { key: dueKey(ttlMs, id), value: nothing },
     ];
   }
 }
 
-function rowsOfKey(key: BackupKey): readonly Row[] {
-  const current = { key: currentKey(key.key), value: recordOf(key).row };
+function rowsOfKey(key: BackupKey, renumbering: Renumbering): readonly Row[] {
+  const current = { key: currentKey(key.key), value: recordOf(key, renumbering).row };
   return key.leaseId === 0
     ? [current]
-    : [current, { key: attachmentKey(key.leaseId + leaseMargin, key.key), value: nothing }];
+    : [current, { key: attachmentKey(renumbering.lease(key.leaseId).id, key.key), value: nothing }];
 }
 
-function recordOf({ key, value, createRevision, modRevision, version, leaseId }: BackupKey): EncodedRecord {
+function recordOf(
+  { key, value, createRevision, modRevision, version, leaseId }: BackupKey,
+  renumbering: Renumbering,
+): EncodedRecord {
   const record = {
     value,
-    createRevision: createRevision + revisionMargin,
-    modRevision: modRevision + revisionMargin,
+    createRevision: renumbering.revision(createRevision),
+    modRevision: renumbering.revision(modRevision),
     version,
-    leaseId: leaseId === 0 ? 0 : leaseId + leaseMargin,
+    leaseId: leaseId === 0 ? 0 : renumbering.lease(leaseId).id,
   };
   return encodeValue(key, record, crc32);
 }
 
-function addLoad(loads: Map<number, LeaseLoad>, { key, leaseId }: BackupKey, rowBytes: number): void {
-  const { keys, bytes } = loads.get(leaseId) ?? { keys: 0, bytes: 0 };
-  loads.set(leaseId, { keys: keys + 1, bytes: bytes + leaseBytesOf(key, rowBytes) });
-}
-
-function metaOf(path: string, whole: WholeBackup, stateHash: number): StateMeta {
-  const revision = whole.revision + revisionMargin;
-  const appliedIndex = whole.appliedIndex + indexMargin;
-  if (revision > revisionMax || !Number.isSafeInteger((appliedIndex + indexMargin) * leasesPerIndex))
-    throw new BackupFormatError(path, "stands at a revision that cannot be raised any more");
+function metaOf(whole: WholeBackup, renumbering: Renumbering, stateHash: number): StateMeta {
+  const revision = renumbering.revision(whole.revision);
   return {
     ...emptyMeta,
-    ...{ appliedIndex, appliedTerm: firstTerm, revision, stateHash, leases: whole.leases },
+    ...{ appliedIndex: renumbering.lastIndex, appliedTerm: firstTerm, revision, stateHash, leases: whole.leases },
     ...{ historyFrom: revision, compactedRevision: revision },
   };
 }
