@@ -14,7 +14,6 @@ import type { HttpOptions } from "../http/options.ts";
 import { Credential } from "./credential.ts";
 import { OpenAnswers } from "./open-answers.ts";
 import { type Grant, TokenTable } from "./token-table.ts";
-import { WrongTokens } from "./wrong-tokens.ts";
 
 /** What a route asks for. `data`: what its request says, once that is decoded (`Access.require`). */
 export type Right = "none" | "observe" | "admin" | "data";
@@ -31,7 +30,6 @@ export class Access {
   readonly #localTokenHash: Uint8Array;
   #hadTokens = false;
   readonly #tokens: TokenTable;
-  readonly #wrong = new WrongTokens();
   readonly #open: OpenAnswers;
   readonly #catchUp: CatchUp;
 
@@ -86,7 +84,7 @@ export class Access {
     const credential = Credential.of(socket, headers.authorization ?? "");
     this.#catchUp(exchange, () => {
       const grant = this.#tokens.grantOf(credential);
-      if (grant === undefined) return this.#refuse(exchange, credential);
+      if (grant === undefined) throw wrongToken();
       this.#enter(exchange, grant, right);
       onAdmitted();
     });
@@ -97,13 +95,6 @@ export class Access {
     exchange.sender = `token ${grant.name}`;
     exchange.onOpen = (open) => this.#open.follow(open);
     if (right === "observe" || right === "admin") this.require(exchange, { kind: right });
-  }
-
-  /** Later, when the wrong token is one of many. */
-  #refuse(exchange: Exchange, credential: Credential): void {
-    const delayMs = this.#wrong.delayMs(credential);
-    if (delayMs === 0) throw wrongToken();
-    setTimeout(() => exchange.refuse("UNAUTHENTICATED", wrongDetail), delayMs).unref();
   }
 
   /**
@@ -154,7 +145,6 @@ const noTokens =
   "then start with --tokens required";
 const noAdmin =
   "no valid token may make others: run balsa token create NAME --admin --data DIRECTORY with this node's directory";
-const wrongDetail = "the token is not known, is over, or was revoked";
 
 const everything = [new Uint8Array(0)];
 
@@ -170,5 +160,5 @@ function forbiddenDetail({ name, token }: Grant, asked: Asked): string {
 }
 
 function wrongToken(): BalsaError {
-  return new BalsaError("UNAUTHENTICATED", wrongDetail);
+  return new BalsaError("UNAUTHENTICATED", "the token is not known, is over, or was revoked");
 }

@@ -15,8 +15,6 @@ const last = new WeakMap<Socket, Credential>();
 export class Credential {
   /** SHA-256 of the secret. */
   readonly hash: Buffer;
-  /** Wrong tokens that came on this connection. */
-  wrongs = 0;
   /** What the token table found for it, and when. */
   found: { readonly version: number; readonly grant: unknown } | undefined = undefined;
   readonly #header: string;
@@ -31,7 +29,6 @@ export class Credential {
     const known = last.get(socket);
     if (known !== undefined && isSameSecret(known.#header, header)) return known;
     const credential = new Credential(header);
-    credential.wrongs = known?.wrongs ?? 0;
     last.set(socket, credential);
     return credential;
   }

@@ -1,5 +1,4 @@
 import { createHash } from "node:crypto";
-import { Agent, request } from "node:http";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { fakeClocks } from "../../../support/fake-clock.ts";
@@ -148,33 +147,14 @@ describe("http: tokens", () => {
     });
   }
 
-  it("that are wrong are answered later and later on one connection, and others at once", async () => {
-    const clock = useFakeClock();
-    const agent = new Agent({ keepAlive: true, maxSockets: 1 });
-    for (const [tried, delayMs] of [0, 0, 0, 100, 200].entries()) {
-      const askedBefore = node.asked.length;
-      let isAnswered = false;
-      const status = new Promise<number>((resolve, reject) => {
-        const headers = { authorization: `Bearer guess-${tried}` };
-        const sent = request({ host: "127.0.0.1", port: node.port, path: "/key/a", agent, headers }, (response) => {
-          isAnswered = true;
-          response.resume().once("end", () => resolve(response.statusCode ?? 0));
-        });
-        sent.once("error", reject).end();
-      });
-      if (delayMs > 0) {
-        await untilTrue("the node catches up for the unknown token", () => node.asked.length > askedBefore);
-        // Reads are granted in order: the delay has begun when this one is answered.
-        await ask(node.port, "GET", "/key/a");
-        clock.tick(delayMs - 1);
-        await ask(node.port, "GET", "/key/a");
-        expect(isAnswered, `before ${delayMs} ms`).to.equal(false);
-        clock.tick(1);
-      }
-      expect(await status).to.equal(401);
+  it("that are invalid get 401 without waiting for a timer, however often they are sent", async () => {
+    useFakeClock();
+    const connection = new RawConnection(node.port);
+    for (let sent = 1; sent <= 8; sent++) {
+      connection.socket.write("GET /key/a HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer revoked\r\n\r\n");
+      await connection.until("HTTP/1.1 401", sent);
     }
-    agent.destroy();
-    expect((await ask(node.port, "GET", "/key/a", bearer("another"))).status).to.equal(401);
+    connection.socket.destroy();
   });
 
   it("that are revoked end their watches without waiting for a timer", async () => {
