@@ -38,10 +38,16 @@ export function parseConfigurationChange(value: unknown): ConfigurationChange {
 function parseStep(value: unknown): ConfigurationStep {
   const isMap = typeof value === "object" && value !== null && Object.hasOwn(value, "kind");
   const kind = wordOf(isMap ? (value as { kind: unknown }).kind : undefined, stepKinds, "step");
-  if (kind === "remove")
-    return { kind, nodeId: nodeIdOf(recordOf(value, ["kind", "nodeId"], "step").nodeId, "nodeId") };
+  if (kind === "remove") return parseRemoval(value as object);
   const step = recordOf(value, ["kind", "nodeId", "member"], "step");
   return { kind, nodeId: nodeIdOf(step.nodeId, "nodeId"), member: parseMember(step.member) };
+}
+
+function parseRemoval(value: object): ConfigurationStep {
+  const revokes = Object.hasOwn(value, "revokes");
+  const step = recordOf(value, ["kind", "nodeId", ...(revokes ? ["revokes"] : [])], "step");
+  if (revokes && step["revokes"] !== true) throw new CodecError("revokes is not true", 0);
+  return { kind: "remove", nodeId: nodeIdOf(step["nodeId"], "nodeId"), ...(revokes ? { revokes } : null) };
 }
 
 function parseMember(value: unknown): Member {
@@ -61,10 +67,10 @@ function memberOf(fields: readonly unknown[]): Member {
 
 /**
  * `[voters, votersOutgoing, learners, learnersNext, autoLeave, [[id, httpAddr, raftAddr, incarnation, standing]]]`, and
- * the level behind that from the second one on.
+ * the level behind that from the second one on. The revoked ids, if there are any, follow the level.
  */
 export function configurationToWire(configuration: Configuration): unknown {
-  const { voters, votersOutgoing, learners, learnersNext, autoLeave, members, level } = configuration;
+  const { voters, votersOutgoing, learners, learnersNext, autoLeave, members, level, revoked } = configuration;
   const rows = Object.entries(members).map(([id, { httpAddr, raftAddr, incarnation, standing }]) => [
     id,
     httpAddr,
@@ -72,15 +78,16 @@ export function configurationToWire(configuration: Configuration): unknown {
     incarnation,
     standing,
   ]);
-  return [voters, votersOutgoing, learners, learnersNext, autoLeave, rows, ...(level === undefined ? [] : [level])];
+  const optional = level === undefined ? [] : [level, ...(revoked === undefined ? [] : [revoked])];
+  return [voters, votersOutgoing, learners, learnersNext, autoLeave, rows, ...optional];
 }
 
 /** Lists sorted and without repetition; `members` exactly those that the lists name. */
 export function configurationFromWire(value: unknown): Configuration {
-  const names = listOf(value, "configuration").length === 7;
-  const [voters, votersOutgoing, learners, learnersNext, autoLeave, rows, level] = tupleOf(
+  const length = Math.min(Math.max(listOf(value, "configuration").length, 6), 8);
+  const [voters, votersOutgoing, learners, learnersNext, autoLeave, rows, level, revoked] = tupleOf(
     value,
-    names ? 7 : 6,
+    length,
     "configuration",
   );
   const lists = {
@@ -103,7 +110,8 @@ export function configurationFromWire(value: unknown): Configuration {
     ...lists,
     autoLeave: booleanOf(autoLeave, "autoLeave"),
     members: Object.fromEntries(members),
-    ...(names ? { level: wholeOf(level, "level") } : null),
+    ...(length > 6 ? { level: wholeOf(level, "level") } : null),
+    ...(length > 7 ? { revoked: listOf(revoked, "revoked").map((id) => nodeIdOf(id, "revoked")) } : null),
   };
 }
 

@@ -81,12 +81,15 @@ export interface Configuration {
   readonly members: Readonly<Record<NodeId, Member>>;
   /** What all members can read (`level.ts`); left out at the first level, which had no such field. */
   readonly level?: number;
+  /** Removed ids whose certificates grant nothing, oldest first (`members/revocation.ts`). Omitted when empty. */
+  readonly revoked?: readonly NodeId[];
 }
 
 export type ConfigurationStep =
   | { readonly kind: "addVoter"; readonly nodeId: NodeId; readonly member: Member }
   | { readonly kind: "addLearner"; readonly nodeId: NodeId; readonly member: Member }
-  | { readonly kind: "remove"; readonly nodeId: NodeId }
+  /** With `revokes`, the id is also added to `Configuration.revoked`. */
+  | { readonly kind: "remove"; readonly nodeId: NodeId; readonly revokes?: true }
   | { readonly kind: "update"; readonly nodeId: NodeId; readonly member: Member };
 
 /**

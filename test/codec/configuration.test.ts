@@ -40,11 +40,27 @@ describe("a configuration on the wire", () => {
       autoLeave: false,
       members: { a: member, b: member, c: member, d: { ...member, standing: "learner" as const } },
     };
-    for (const configuration of [emptyConfiguration, joint, { ...joint, level: 2 }]) {
+    for (const configuration of [
+      emptyConfiguration,
+      joint,
+      { ...joint, level: 2 },
+      { ...joint, level: 5, revoked: ["z", "e"] },
+    ]) {
       expect(configurationFromWire(overWire(configurationToWire(configuration)))).to.deep.equal(configuration);
       const snapshot = { lastIncludedIndex: 2 ** 40, lastIncludedTerm: 3, lastIncludedTime: 2 ** 41, configuration };
       expect(snapshotFromWire(overWire(snapshotToWire(snapshot)))).to.deep.equal(snapshot);
     }
+  });
+
+  it("keeps whether a removal revokes", () => {
+    const removal = (step: object): object => ({
+      steps: [{ kind: "remove", nodeId: "a", ...step }],
+      transition: "auto",
+    });
+    for (const change of [removal({}), removal({ revokes: true })]) {
+      expect(parseConfigurationChange(overWire(change))).to.deep.equal(change);
+    }
+    expect(() => parseConfigurationChange(overWire(removal({ revokes: 1 })))).to.throw(CodecError);
   });
 
   it("has the form of older releases while the cluster is at the first level", () => {

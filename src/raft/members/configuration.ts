@@ -5,6 +5,7 @@
  */
 
 import type { Configuration, ConfigurationChange, ConfigurationStep, Member, NodeId } from "../types.ts";
+import { revocationLevel, revokedAfter } from "./revocation.ts";
 
 export type ChangeOutcome =
   | { readonly kind: "changed"; readonly configuration: Configuration }
@@ -18,6 +19,7 @@ interface Draft {
   readonly learnersNext: Set<NodeId>;
   readonly members: Record<NodeId, Member>;
   readonly level: number;
+  revoked: readonly NodeId[];
 }
 
 /** Of a configuration that names no level. */
@@ -84,6 +86,8 @@ export function refusalOf(
       return "invalidConfiguration";
     }
     if (replacesVoter(configuration, step)) return "invalidConfiguration";
+    if (step.kind === "remove" && step.revokes && levelOf(configuration) < revocationLevel)
+      return "invalidConfiguration";
     const mustBeKnown = step.kind === "remove" || step.kind === "update";
     if (mustBeKnown && configuration.members[step.nodeId] === undefined) return "invalidConfiguration";
   }
@@ -155,6 +159,7 @@ export function leaveJoint(configuration: Configuration): ChangeOutcome {
 /** A step about the empty id is a no-op: entries of that form exist where a change was abandoned. */
 function take(draft: Draft, step: ConfigurationStep): void {
   if (step.nodeId === "") return;
+  draft.revoked = revokedAfter(draft.revoked, step);
   switch (step.kind) {
     case "addVoter":
       draft.learners.delete(step.nodeId);
@@ -199,6 +204,7 @@ function draftOf(configuration: Configuration): Draft {
     learnersNext: new Set(configuration.learnersNext),
     members: { ...configuration.members },
     level: levelOf(configuration),
+    revoked: configuration.revoked ?? [],
   };
 }
 
@@ -211,6 +217,7 @@ function configurationOf(draft: Draft, autoLeave: boolean): Configuration {
     autoLeave,
     members: draft.members,
     ...(draft.level > firstLevel ? { level: draft.level } : null),
+    ...(draft.revoked.length > 0 ? { revoked: draft.revoked } : null),
   };
 }
 
