@@ -10,6 +10,8 @@ export interface BackupPlan {
   readonly everyMs: number;
   /** How many of this node's stay there. */
   readonly keep: number;
+  /** Whether they include the cluster's tokens: names, permissions and hashes, no secrets. Default false. */
+  readonly tokens?: boolean;
 }
 
 /** For `balsa serve`. */

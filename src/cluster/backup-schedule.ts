@@ -6,10 +6,11 @@
  * before there is a newer one.
  */
 
-import { readdir, rm } from "node:fs/promises";
+import { readdir, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import type { Board } from "../actor/board.ts";
+import { openModeWarning } from "../backup/open-mode.ts";
 import type { BalsaClient } from "../client/balsa-client.ts";
 import { messageOf } from "../errors/caught.ts";
 import { makeDirectoryDurably } from "../storage/files.ts";
@@ -60,7 +61,7 @@ export function scheduleBackups(
   const end = (): void => ending.abort();
   node.closed.then(end, end);
   const client = node.makeClient();
-  const request = (): Promise<AsyncIterable<Uint8Array>> => client.snapshot({ signal });
+  const request = (): Promise<AsyncIterable<Uint8Array>> => client.snapshot({ signal, tokens: plan.tokens === true });
   const say: BackupSource["say"] = (level, message, fields) => log({ level, actor: "main", message, fields });
   node
     .ready()
@@ -77,6 +78,8 @@ export async function keepBackups(
   clock: WallClock = processClock,
 ): Promise<void> {
   const { signal, say } = source;
+  // A directory that is missing or unusable is handled below.
+  await warnIfOpen(plan, source, clock).catch(() => undefined);
   while (!signal.aborted) {
     let pauseMs = 0;
     try {
@@ -88,6 +91,18 @@ export async function keepBackups(
       pauseMs = retryMs;
     }
     if (pauseMs > 0) await clock.pause(Math.min(pauseMs, pauseMsMax), signal);
+  }
+}
+
+/** Logs one warning for the directory, and one for the first of this node's backups that other users can access. */
+async function warnIfOpen({ directory }: BackupPlan, { nodeId, say }: BackupSource, clock: WallClock): Promise<void> {
+  const backups = await backupsIn(directory, nodeId, clock);
+  const ofDirectory = openModeWarning(`the backup directory ${directory}`, await stat(directory));
+  if (ofDirectory !== null) say("warn", ofDirectory, {});
+  for (const { name } of backups) {
+    const path = join(directory, name);
+    const warning = openModeWarning(`the backup ${path}`, await stat(path));
+    if (warning !== null) return say("warn", warning, {});
   }
 }
 

@@ -173,7 +173,10 @@ function refuse(name: string, value: unknown, expected: string): never {
 }
 
 function isBackupPlan(value: unknown): boolean {
-  const [directory, everyMs, keep] = ["directory", "everyMs", "keep"].map((name) => fieldOf(value, name));
+  const [directory, everyMs, keep, tokens] = ["directory", "everyMs", "keep", "tokens"].map((name) =>
+    fieldOf(value, name),
+  );
+  if (tokens !== undefined && typeof tokens !== "boolean") return false;
   const isDirectory = typeof directory === "string" && directory !== "";
   return isDirectory && Number(everyMs) >= backupEveryMsMin && Number.isInteger(keep) && Number(keep) >= 1;
 }

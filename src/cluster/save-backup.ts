@@ -7,7 +7,7 @@ import { randomBytes } from "node:crypto";
 import { type FileHandle, open, rm, stat } from "node:fs/promises";
 import { readBackup, type WholeBackup } from "../backup/backup-file.ts";
 import { StorageError } from "../errors/balsa-error.ts";
-import { errorCode, renameDurably } from "../storage/files.ts";
+import { errorCode, privateFileMode, renameDurably } from "../storage/files.ts";
 
 /** What an unfinished file is called beside the name that it is to get. */
 export const unfinishedPattern: RegExp = /\.[0-9a-f]{8}\.unfinished$/;
@@ -25,7 +25,7 @@ export async function saveBackup(
   const found = await stat(path).catch(() => undefined);
   if (found?.isFile() === false) throw new StorageError(`cannot write ${path}: it is no file`);
   const temporary = `${path}.${randomBytes(4).toString("hex")}.unfinished`;
-  const file = await writing(path, () => open(temporary, "wx"));
+  const file = await writing(path, () => open(temporary, "wx", privateFileMode));
   try {
     try {
       await fill(path, file, await request(), onBytes);

@@ -3,11 +3,24 @@
  * `balsa snapshot save|inspect|restore`, `export` and `import` against a node of this process.
  */
 
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { spawnSync } from "node:child_process";
+import {
+  chmodSync,
+  closeSync,
+  mkdtempSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
+import { BackupEncoder } from "../../src/backup/encoder.ts";
 import { type BalsaNode, startNode } from "../../src/cluster/index.ts";
 import { type CliEnd, runCli } from "./run-cli.ts";
 
@@ -48,7 +61,11 @@ describe("the commands for backups and copies", function () {
       leases: 1,
       size: readFileSync(file).length,
     });
-    expect((await run("snapshot", "inspect", file)).stdout.toString()).to.match(/^clusterId=\S+ revision=4 .* keys=4 /);
+    expect(statSync(file).mode & 0o777).to.equal(0o600);
+    chmodSync(file, 0o644);
+    const inspected = await run("snapshot", "inspect", file);
+    expect(inspected.stdout.toString()).to.match(/^clusterId=\S+ revision=4 .* keys=4 /);
+    expect(inspected.stderr).to.include(`other users can access the backup ${file} (mode 644)`);
 
     const data = join(directory, "n1");
     const restored = await run("snapshot", "restore", file, "--id", "n1", "--data", data);
@@ -66,6 +83,56 @@ describe("the commands for backups and copies", function () {
     expect([again.code, again.stderr]).to.deep.equal([
       1,
       `balsa: ${data} is not empty: it holds begun. A restore begins a new cluster in a directory of its own; name one that is empty, or not there yet\n`,
+    ]);
+  });
+
+  it("warn at a restore if the backup lacks the requested tokens, or is newer than the clock", async () => {
+    const file = join(directory, "future");
+    const encoder = new BackupEncoder();
+    const head = encoder.head({ clusterId: "c", revision: 1, time: "2099-01-01T00:00:00.000Z", appliedIndex: 1 });
+    writeFileSync(file, Buffer.concat([head, encoder.end()]));
+    const { code, stderr } = await run(
+      "snapshot",
+      "restore",
+      file,
+      "--with-tokens",
+      "--id",
+      "n1",
+      "--data",
+      `${file}-data`,
+    );
+    expect(code).to.equal(0);
+    expect(stderr).to.match(/holds no tokens .* balsa token create NAME --admin --data /);
+    expect(stderr).to.match(/was made at 2099-01-01.* this machine's clock shows/);
+  });
+
+  it("save from the directory of a stopped node, and not of a running one", async () => {
+    const [file, data] = [join(directory, "offline"), join(directory, "stopped")];
+    await using stopped = await startNode({ data, begin: { kind: "bootstrap" } });
+    await stopped.client.put("a", "1");
+    const rejected = await run("snapshot", "save", file, "--data", data);
+    expect([rejected.code, rejected.stderr]).to.deep.equal([1, `balsa: a node runs on ${data}: stop it first\n`]);
+    await stopped.close();
+    const saved = await run("snapshot", "save", file, "--data", data);
+    expect(saved.stdout.toString(), saved.stderr).to.match(/ revision=1 .* keys=1 /);
+    expect(readdirSync(directory).filter((name) => name.startsWith("offline"))).to.deep.equal(["offline"]);
+  });
+
+  it("make the new file of an export private, and warn about an open one that has content", () => {
+    const file = join(directory, "export");
+    const binary = fileURLToPath(new URL("../../src/cli/main.js", import.meta.url));
+    const exportToOpenFile = (): [stderr: string, mode: number] => {
+      const output = openSync(file, "a");
+      chmodSync(file, 0o644);
+      const args = [binary, "export", "a/1", "--endpoints", node.httpUrl];
+      const { stderr } = spawnSync(process.execPath, args, { stdio: ["ignore", output, "pipe"], encoding: "utf8" });
+      closeSync(output);
+      return [stderr, statSync(file).mode & 0o777];
+    };
+    expect(exportToOpenFile()).to.deep.equal(["", 0o600]);
+    expect(exportToOpenFile()).to.deep.equal([
+      "balsa: other users can access the export's file (mode 644): restrict it with chmod 600\n",
+      0o644,
     ]);
   });
 
@@ -131,8 +198,9 @@ describe("the commands for backups and copies", function () {
       run("snapshot", "restore", "x"),
       run("snapshot", "restore", "x", "--id", "n/1", "--data", "d"),
       run("snapshot", "save", ""),
+      run("snapshot", "save", "x", "--data", "d", "--level", "stale"),
     ]);
-    expect(ends.map(({ code }) => code)).to.deep.equal([2, 2, 2, 2, 2]);
+    expect(ends.map(({ code }) => code)).to.deep.equal([2, 2, 2, 2, 2, 2]);
     const missing = await run("snapshot", "inspect", join(directory, "none"));
     expect(missing.code).to.equal(1);
     expect(missing.stderr).to.match(/^balsa: ENOENT/);

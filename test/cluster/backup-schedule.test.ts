@@ -1,8 +1,9 @@
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
+import { readBackup } from "../../src/backup/backup-file.ts";
 import { BackupEncoder } from "../../src/backup/encoder.ts";
 import { type BackupSource, keepBackups } from "../../src/cluster/backup-schedule.ts";
 import { startNode } from "../../src/cluster/index.ts";
@@ -105,6 +106,40 @@ describe("backups that a node makes by itself", () => {
     expect(atHours.map((hour) => Math.round(hour * 60))).to.deep.equal([0, 360, 361, 362]);
     expect(said).to.deep.equal(["info", "error", "error", "info"]);
     expect(names()).to.have.length(1);
+  });
+
+  it("are private, and an existing directory or backup that is open gets a warning", async () => {
+    await run(1);
+    const made = join(directory, "made");
+    const backup = join(made, names()[0] ?? "");
+    expect([made, backup].map((path) => statSync(path).mode & 0o777)).to.deep.equal([0o700, 0o600]);
+    expect((await run(1)).said).to.deep.equal([]);
+    chmodSync(backup, 0o640);
+    expect((await run(1)).said).to.deep.equal(["warn"]);
+    chmodSync(made, 0o755);
+    expect((await run(1)).said).to.deep.equal(["warn", "warn"]);
+  });
+
+  it("include tokens only with the option", async () => {
+    const start = { data: join(directory, "data"), begin: { kind: "bootstrap" } } as const;
+    {
+      await using node = await startNode(start);
+      await node.client.tokens.create("ci", { admin: true });
+    }
+    for (const tokens of [false, true]) {
+      const backups = { directory: join(directory, `${tokens}`), everyMs: hourMs, keep: 1, tokens };
+      await using node = await startNode({ ...start, backups });
+      await until(
+        "the first is made",
+        async () => (await fetchJson(`${node.httpUrl}/status`))["backupAgeMs"] ?? undefined,
+      );
+      const kinds: string[] = [];
+      await readBackup(
+        join(backups.directory, readdirSync(backups.directory)[0] ?? ""),
+        ({ kind }) => void kinds.push(kind),
+      );
+      expect(kinds).to.deep.equal(tokens ? ["settings"] : []);
+    }
   });
 
   it("show their age in status and metrics, of a node that makes any", async () => {

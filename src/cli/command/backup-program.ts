@@ -10,13 +10,21 @@ import { accessSettings, clientSettings, restoreSettings } from "./settings.ts";
 export type SnapshotCommandName = "save" | "inspect" | "restore";
 
 const saveHelp = `
-The file holds all keys and leases as of one revision, while writes go on. It is verified before it gets its name.
+The file holds all keys and leases as of one revision, while writes go on. It is verified before it gets its name, and only
+its owner can read it.
+
+With --data, it is made from the directory of a stopped node, which is not changed. It then holds all of that node's log: it
+may lack the cluster's last writes, and include writes with an unknown outcome. A temporary copy of the directory is made
+beside the file.
 
 Examples:
   balsa snapshot save backup.balsa
 
   # Without a leader, from what this node has:
-  balsa snapshot save backup.balsa --level stale --endpoints 127.0.0.1:8092`;
+  balsa snapshot save backup.balsa --level stale --endpoints 127.0.0.1:8092
+
+  # Without a running node:
+  balsa snapshot save backup.balsa --data ./data/n1`;
 
 const inspectHelp = `
 Reads the whole file, and fails (exit 1) when any of it is damaged or missing.
@@ -39,6 +47,7 @@ Examples:
 
 const exportHelp = `
 Prints one line of JSON per key, all as of one revision. Bytes that are not UTF-8 are in keyBase64 and valueBase64.
+If stdout is an empty file, it is made readable only by its owner.
 
 Example:
   balsa export config/ > config.jsonl`;
@@ -58,8 +67,10 @@ export function addBackupCommands(program: Command, exit: { code: number }): voi
     const { runSnapshotCommand } = await import("./snapshot-command.ts");
     exit.code = await runSnapshotCommand(name, command.args[0] ?? "", command.opts());
   };
-  const save = snapshot.command("save <file>").description("write a backup of a running cluster to a file");
+  const save = snapshot.command("save <file>").description("write a backup of a cluster to a file");
   save.addOption(new Option("--with-tokens", "include tokens: their names, rights and hashes, no secrets"));
+  const data = new Option("--data <directory>", "read the directory of a stopped node instead of asking the cluster");
+  save.addOption(data.conflicts(["endpoints", "level"]));
   addSettings(save.addOption(levelOption()).addOption(outputOption()), clientSettings)
     .addHelpText("after", saveHelp)
     .action(actionOf("save", save));

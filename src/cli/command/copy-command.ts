@@ -3,7 +3,8 @@
  * `balsa export` and `balsa import`: keys and values as lines of JSON.
  */
 
-import { createReadStream } from "node:fs";
+import { createReadStream, fchmodSync, fstatSync } from "node:fs";
+import { openModeWarning } from "../../backup/open-mode.ts";
 import { isError } from "../../errors/caught.ts";
 import { printFields } from "./backup-print.ts";
 import { itemOfLine, LineError, linesIn } from "./import-line.ts";
@@ -15,6 +16,7 @@ import type { Flags } from "./resolve.ts";
 /** Gives the exit code. */
 export async function runExport(prefix: string, flags: Flags): Promise<number> {
   return await withClient(flags, false, async (client, progress) => {
+    protectStdout();
     const printer = new ItemPrinter("json", true);
     let count = 0;
     for await (const item of client.list({ prefix })) {
@@ -24,6 +26,23 @@ export async function runExport(prefix: string, flags: Flags): Promise<number> {
     }
     return 0;
   });
+}
+
+/**
+ * With `balsa export > file`, the shell creates the file, usually readable by all. An empty file is made private before any
+ * data is written. One that has content keeps its mode, and gets a warning.
+ */
+function protectStdout(): void {
+  const { fd } = process.stdout;
+  const stats = fstatSync(fd);
+  if (stats.isFile() && stats.size === 0) {
+    try {
+      fchmodSync(fd, stats.mode & 0o700);
+    } catch {
+      // The file belongs to another user, or its file system has no modes: the warning below reports that.
+    }
+  }
+  tell(openModeWarning("the export's file", fstatSync(fd)) ?? undefined);
 }
 
 /** Gives the exit code. Ends at the first line that cannot be read or put; what stands before it is put. */

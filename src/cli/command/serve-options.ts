@@ -168,7 +168,7 @@ function backupsOf(settings: Settings): Pick<NodeOptions, "backups"> {
   const [everyMs, keep] = [settings.count("backup-every"), settings.count("backup-keep")];
   if (everyMs < backupEveryMsMin) throw new UsageError("--backup-every takes a time of at least 1s");
   if (keep < 1) throw new UsageError("--backup-keep: 0 would keep no backup; say at least 1");
-  return { backups: { directory, everyMs, keep } };
+  return { backups: { directory, everyMs, keep, ...(settings.switch("backup-tokens") ? { tokens: true } : {}) } };
 }
 
 function countWithin(settings: Settings, name: string, least: number, most: number): number {

@@ -187,6 +187,7 @@ export const serveSettings: readonly Setting[] = [
     default: backupDefaults.keep,
     help: "with --backup-dir: how many backups to keep; older ones are removed",
   },
+  { name: "backup-tokens", type: "boolean", help: "with --backup-dir: include tokens, but not their secrets" },
   leaseReads,
   logLevel,
   logFormat,

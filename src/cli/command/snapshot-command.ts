@@ -3,18 +3,22 @@
  * `balsa snapshot save|inspect|restore`.
  */
 
+import { statSync } from "node:fs";
 import { isNodeId } from "../../address/node-id.ts";
 import { BackupFormatError, readBackup, type WholeBackup } from "../../backup/backup-file.ts";
+import { openModeWarning } from "../../backup/open-mode.ts";
 import { StorageError } from "../../errors/balsa-error.ts";
 import { isError } from "../../errors/caught.ts";
 import { withProgress } from "../../launch/progress.ts";
 import { fieldsOf, printFields, showShare, sizeOf } from "./backup-print.ts";
 import type { SnapshotCommandName } from "./backup-program.ts";
 import { readSettings } from "./config-file.ts";
-import { levelOf, outputOf, tell, textFlag, untilInterrupted, withClient } from "./open-client.ts";
+import { levelOf, outputOf, type Progress, tell, textFlag, untilInterrupted, withClient } from "./open-client.ts";
 import { type Flags, UsageError } from "./resolve.ts";
 import { restoreInto } from "./restore-into.ts";
 import { restoreSettings } from "./settings.ts";
+
+const clockSkewMsMax = 60_000;
 
 /** Gives the exit code: 0, or 1 when it failed. Throws a UsageError for wrong usage. */
 export async function runSnapshotCommand(name: SnapshotCommandName, file: string, flags: Flags): Promise<number> {
@@ -24,9 +28,9 @@ export async function runSnapshotCommand(name: SnapshotCommandName, file: string
       case "save":
         return await save(file, flags);
       case "inspect":
-        return await inspect(file, flags);
+        return warnIfOpen(file, await inspect(file, flags));
       case "restore":
-        return await restore(file, flags);
+        return warnIfOpen(file, await restore(file, flags));
     }
   } catch (cause) {
     const why = whyOf(cause);
@@ -36,26 +40,48 @@ export async function runSnapshotCommand(name: SnapshotCommandName, file: string
   }
 }
 
-/** Ctrl-C leaves no part of a file behind. */
 async function save(path: string, flags: Flags): Promise<number> {
-  return await withClient(flags, false, async (client, progress) => {
-    const { saveBackup } = await import("../../cluster/save-backup.ts");
-    const signal = untilInterrupted();
-    const level = levelOf(flags);
-    try {
-      const request = (): Promise<AsyncIterable<Uint8Array>> =>
-        client.snapshot({ signal, level, tokens: flags["withTokens"] === true });
-      const saved = await saveBackup(path, request, (bytes) => {
-        progress.text = `saving ${path}: ${sizeOf(bytes)}`;
-      });
-      printFields(outputOf(flags), fieldsOf(saved));
-      return 0;
-    } catch (cause) {
-      if (!signal.aborted) throw cause;
-      tell("interrupted: nothing was saved");
-      return 1;
-    }
-  });
+  const withTokens = flags["withTokens"] === true;
+  // Only the flag counts: BALSA_DATA or a config file may describe a node that runs.
+  const data = textFlag(flags, "data");
+  if (data === "") throw new UsageError("--data is empty");
+  if (data === undefined) {
+    return await withClient(flags, false, async (client, progress) => {
+      const { saveBackup } = await import("../../cluster/save-backup.ts");
+      return await saveAndPrint(path, flags, progress, (signal, onBytes) =>
+        saveBackup(path, () => client.snapshot({ signal, level: levelOf(flags), tokens: withTokens }), onBytes),
+      );
+    });
+  }
+  const { saveOfflineBackup } = await import("../../cluster/offline-backup.ts");
+  const progress = { text: `reading ${data}` };
+  const write: WriteBackup = async (signal, onBytes) => {
+    const saved = await saveOfflineBackup({ data, path, withTokens, onBytes, signal });
+    if (saved.loss !== null) tell(`the backup may lack writes that this node acknowledged: ${saved.loss}`);
+    return saved;
+  };
+  return await withProgress(
+    () => progress.text,
+    () => saveAndPrint(path, flags, progress, write),
+  );
+}
+
+type WriteBackup = (signal: AbortSignal, onBytes: (bytes: number) => void) => Promise<WholeBackup>;
+
+/** Ctrl-C leaves no part of a file behind. */
+async function saveAndPrint(path: string, flags: Flags, progress: Progress, write: WriteBackup): Promise<number> {
+  const signal = untilInterrupted();
+  try {
+    const saved = await write(signal, (bytes) => {
+      progress.text = `saving ${path}: ${sizeOf(bytes)}`;
+    });
+    printFields(outputOf(flags), fieldsOf(saved));
+    return 0;
+  } catch (cause) {
+    if (!signal.aborted) throw cause;
+    tell("interrupted: nothing was saved");
+    return 1;
+  }
 }
 
 async function inspect(path: string, flags: Flags): Promise<number> {
@@ -95,8 +121,34 @@ async function restore(path: string, flags: Flags): Promise<number> {
   );
   const { newClusterId, newRevision, keys, leases } = restored;
   printFields(outputOf(flags), { clusterId: newClusterId, revision: newRevision, keys, leases });
+  tell(clockWarning(restored));
+  tell(tokenWarning(restored.tokens, flags["withTokens"] === true, data));
   tell(`${data} is the first node of a new cluster. Start it: balsa serve --id ${nodeId} --data ${data}`);
   return 0;
+}
+
+/** Not an error: the clock of the node that made the backup may be the wrong one. */
+function clockWarning({ time }: WholeBackup): string | undefined {
+  if (!(Date.parse(time) > Date.now() + clockSkewMsMax)) return undefined;
+  return (
+    `the backup was made at ${time}, but this machine's clock shows ${new Date().toISOString()}. If this clock is behind, ` +
+    "set it and restore again: the new cluster may repeat revisions of an earlier one"
+  );
+}
+
+function tokenWarning(tokens: number, withTokens: boolean, data: string): string | undefined {
+  if (!withTokens) return tokens === 0 ? undefined : "the backup's tokens were left out; --with-tokens restores them";
+  if (tokens > 0) return undefined;
+  return (
+    "the backup holds no tokens (save it with --with-tokens, or schedule it with --backup-tokens), so the node cannot start " +
+    `with --tokens required. Start it with --tokens accepted, and run balsa token create NAME --admin --data ${data}`
+  );
+}
+
+/** Returns `code`. A command that failed prints only its error. */
+function warnIfOpen(path: string, code: number): number {
+  if (code === 0) tell(openModeWarning(`the backup ${path}`, statSync(path)) ?? undefined);
+  return code;
 }
 
 /** Of what may befall files. Undefined for what nobody expects. */

@@ -26,6 +26,7 @@ import {
 import { makeDirectoryDurably, removeDurably } from "../../storage/files.ts";
 import { lockDirectory } from "../../storage/log/directory-lock.ts";
 import { restoreLostIdentity } from "../../storage/lost-identity.ts";
+import { requireClockAbove } from "../../storage/snapshot/start-position.ts";
 import { defaults } from "../defaults.ts";
 import { whileAtRest } from "../directory-claim.ts";
 import { type LogHere, withLogHere } from "../log-here.ts";
@@ -90,6 +91,7 @@ async function decide(root: string, { nodeId, mayGoOn }: RecoverOptions): Promis
   const config = { identity: old, dataDirectory, directory: logDirectory, watermarkFile };
   const decideWith = async (log: LogHere | null, logLoss: string | null): Promise<DirectoryIdentity | null> => {
     const survivor = { ...(await saveAll(directory, old, log)), logLoss };
+    requireClockAbove(survivor, Date.now()); // Now, while the old directory is still usable.
     if (!(await mayGoOn(survivor))) return null;
     await forgetReplaced(root);
     const clusterId = randomBytes(16).toString("hex");

@@ -34,15 +34,23 @@ export async function withStoreHere<Result>(
   const raft = new Conversation<StoreToRaft, RaftToStore>(
     new Edge(toRaft.port1, board, { own: "raft", peer: "store" }),
   );
-  const ingress = new Edge<StoreToIngress, IngressToStore>(toIngress.port1, board, { own: "ingress", peer: "store" });
-  let statePath = "";
-  ingress.onMessages((messages) => {
-    for (const message of messages) {
-      if (message.kind !== "generationReady") continue;
-      statePath = message.path;
-      ingress.send([{ kind: "generationEntered", generation: message.generation }]);
-    }
+  const ingressEdge = new Edge<StoreToIngress, IngressToStore>(toIngress.port1, board, {
+    own: "ingress",
+    peer: "store",
   });
+  const ingress = new Conversation(ingressEdge);
+  // The path comes on another channel than the responses to raft, so it may arrive after them.
+  const nextStatePath = async (): Promise<string> => {
+    const { generation, path } = await ingress.next("generationReady");
+    ingressEdge.send([{ kind: "generationEntered", generation }]);
+    return path;
+  };
+  let statePath = nextStatePath();
+  const ask: StoreHere["ask"] = async (kind, messages) => {
+    await statePath;
+    if (kind === "snapshotInstalled") statePath = nextStatePath();
+    return await raft.ask(kind, messages);
+  };
   const keepers = new Keepers();
   const context: ActorContext<StoreConfig> = {
     name: "store",
@@ -58,7 +66,7 @@ export async function withStoreHere<Result>(
     fail: (cause) => raft.fail(cause),
   };
   const withMoment: StoreHere["withMoment"] = async (read) => {
-    const view = await LevelStateView.open(statePath, board);
+    const view = await LevelStateView.open(await statePath, board);
     const moment = view.moment();
     try {
       return await read(moment);
@@ -71,7 +79,7 @@ export async function withStoreHere<Result>(
     const opening = raft.next("opened");
     const store = await startStore(context);
     try {
-      return await work({ opened: await opening, ask: (kind, messages) => raft.ask(kind, messages), withMoment });
+      return await work({ opened: await opening, ask, withMoment });
     } finally {
       await store.stop();
     }

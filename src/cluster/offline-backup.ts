@@ -1,0 +1,103 @@
+/**
+ * @module
+ * `balsa snapshot save --data`: a backup from the directory of a stopped node, which needs no quorum.
+ *
+ * Opening a log or a state writes to it. So both are opened on a copy, and the directory may be full or read-only.
+ */
+
+import { constants, existsSync } from "node:fs";
+import { cp, mkdtemp, realpath, rm } from "node:fs/promises";
+import { join } from "node:path";
+import { applyWholeLog } from "../actors/raft/whole-log.ts";
+import type { WholeBackup } from "../backup/backup-file.ts";
+import { backupPieces } from "../backup/pieces.ts";
+import { LostDataError, StartError, StorageError } from "../errors/balsa-error.ts";
+import { layOut, readIdentity, recoveryIn } from "../storage/data-directory.ts";
+import { errorCode } from "../storage/files.ts";
+import { restoreLostIdentity } from "../storage/lost-identity.ts";
+import { defaults } from "./defaults.ts";
+import { whileAtRest } from "./directory-claim.ts";
+import { readRecord } from "./heal/record.ts";
+import { type LogHere, withLogHere } from "./log-here.ts";
+import { withStoreHere } from "./recover/store-here.ts";
+import { saveBackup } from "./save-backup.ts";
+
+export interface OfflineBackupOptions {
+  /** The directory of a stopped node. */
+  readonly data: string;
+  /** The file to write. The temporary copy of the directory lies beside it. */
+  readonly path: string;
+  readonly withTokens: boolean;
+  readonly onBytes: (bytes: number) => void;
+  readonly signal: AbortSignal;
+}
+
+export interface OfflineBackup extends WholeBackup {
+  /** What is wrong with the directory, so that the backup may lack writes that the node acknowledged; null: nothing. */
+  readonly loss: string | null;
+}
+
+const copiedParts = ["identity.json", "begun", "watermark", "log", "state", "snapshots"];
+
+/**
+ * Saves the state with every entry of the log applied. A stopped node cannot tell which of its last entries are committed,
+ * so writes with an unknown outcome may be included. Throws a StartError if the directory is in use or holds no node, a
+ * StorageError when a disk fails, and the signal's reason.
+ */
+export async function saveOfflineBackup(options: OfflineBackupOptions): Promise<OfflineBackup> {
+  const { data, path } = options;
+  const copy = await mkdtemp(`${path}.copy-`).catch((cause: unknown) => {
+    throw new StorageError(`cannot write ${path}: ${errorCode(cause)}`, { cause });
+  });
+  try {
+    const recordedLoss = await whileAtRest(data, async (root) => {
+      await copyNode(root, copy, options.signal);
+      return (await readRecord(root)).loss;
+    });
+    const saved = await saveCopy(await realpath(copy), options);
+    return { ...saved, loss: saved.loss ?? recordedLoss };
+  } finally {
+    await rm(copy, { recursive: true, force: true });
+  }
+}
+
+async function copyNode(root: string, copy: string, signal: AbortSignal): Promise<void> {
+  if ((await readIdentity(recoveryIn(root))) !== null)
+    throw new StartError(`a recovery of ${root} was interrupted: run balsa recover --data ${root} again`);
+  const options = { recursive: true, dereference: true, mode: constants.COPYFILE_FICLONE };
+  for (const name of copiedParts) {
+    if (existsSync(join(root, name)))
+      await cp(join(root, name), join(copy, name), { ...options, filter: () => !signal.aborted });
+  }
+  signal.throwIfAborted();
+}
+
+async function saveCopy(copy: string, options: OfflineBackupOptions): Promise<OfflineBackup> {
+  const { data, path, withTokens, signal } = options;
+  await restoreLostIdentity(copy);
+  const identity = await readIdentity(copy);
+  if (identity === null) throw new StartError(`${data} holds no node: identity.json is missing`);
+  const { logDirectory, watermarkFile, stateDirectory, snapshotDirectory } = await layOut(copy, identity);
+  const { historyBytesMax } = defaults;
+  const storeConfig = { identity, stateDirectory, snapshotDirectory, logDirectory, origin: 0, historyBytesMax };
+  const onBytes = (bytes: number): void => {
+    signal.throwIfAborted();
+    options.onBytes(bytes);
+  };
+  const saveWith = (log: LogHere | null, loss: string | null): Promise<OfflineBackup> =>
+    withStoreHere(storeConfig, async (store) => {
+      if (log !== null) await applyWholeLog(log, store);
+      return await store.withMoment(async (moment) => {
+        if (moment.appliedIndex === 0) throw new StartError(`${data} holds no data: ${loss ?? "its log is empty"}`);
+        const pieces = backupPieces(moment, { clusterId: identity.clusterId, withTokens });
+        return { ...(await saveBackup(path, async () => pieces, onBytes)), loss };
+      });
+    });
+  try {
+    const logConfig = { identity, dataDirectory: copy, directory: logDirectory, watermarkFile };
+    return await withLogHere(logConfig, (log) => saveWith(log, null));
+  } catch (cause) {
+    if (!(cause instanceof LostDataError)) throw cause;
+    return await saveWith(null, cause.message.replaceAll(copy, data));
+  }
+}
