@@ -5,7 +5,7 @@
 
 import { BalsaError } from "../../errors/balsa-error.ts";
 import type { Credentials } from "../../tls/credentials.ts";
-import { audit } from "./access/audit.ts";
+import { AuditLog, abandoned } from "./access/audit.ts";
 import type { Backend } from "./backend.ts";
 import type { NamedCounts } from "./cache/groups.ts";
 import { identifyCluster } from "./http/cluster-id.ts";
@@ -23,11 +23,13 @@ const nothingHere = "there is nothing at this path; keys are at /key/<key>, memb
 export class Router {
   readonly #requests: PendingRequests;
   readonly #guard: Guard;
+  readonly #audit: AuditLog;
   readonly #subjects: Subjects;
 
   constructor(backend: Backend, options: HttpOptions) {
     this.#requests = new PendingRequests(backend, options);
     this.#guard = new Guard(options);
+    this.#audit = new AuditLog(backend);
     this.#subjects = createSubjects(this.#requests);
   }
 
@@ -44,6 +46,7 @@ export class Router {
     this.#requests.stop();
     this.#subjects.watches.stop();
     this.#subjects.caches.stop();
+    this.#audit.flush();
   }
 
   /** Whether anybody wants to hear of every change. */
@@ -64,6 +67,7 @@ export class Router {
   /** Answers the request, at once or later; never throws. */
   onRequest(exchange: Exchange): void {
     exchange.closing ||= this.#requests.stopping;
+    exchange.audit = this.#audit.logIfDenied;
     try {
       exchange.origin = this.#guard.admit(exchange.request);
       this.#dispatch(exchange);
@@ -74,6 +78,7 @@ export class Router {
 
   /** The client is gone, or has been answered otherwise. */
   abandon(exchange: Exchange): void {
+    exchange.audit?.(exchange, abandoned);
     this.#requests.abandon(exchange);
   }
 
@@ -100,7 +105,6 @@ export class Router {
       const allowed = [...endpoints.keys()].join(", ");
       return exchange.refuse("METHOD_NOT_ALLOWED", `this path takes ${allowed}`, ["Allow", allowed]);
     }
-    if (endpoint.right === "admin" && !isReading(method)) audit(this.#requests.backend, exchange, `${method} ${path}`);
     const { access } = this.#requests;
     const target = { path, query, id: found.id };
     if (access.admit(exchange, endpoint.right)) return this.#onAdmitted(exchange, endpoint, target);
@@ -110,10 +114,12 @@ export class Router {
   #onAdmitted(exchange: Exchange, endpoint: Endpoint, target: Target): void {
     const { tokens, clusterId } = this.#requests.options;
     if (tokens === "required" && endpoint.right !== "none") identifyCluster(exchange, clusterId);
+    if (endpoint.right === "admin" && isAudited(exchange.request.method, target.path)) this.#audit.follow(exchange);
     endpoint.answer(this.#subjects, exchange, target);
   }
 }
 
-function isReading(method: string): boolean {
-  return method === "GET" || method === "HEAD";
+/** Every change, and the one read that takes all data out of the cluster. */
+function isAudited(method: string | undefined, path: string): boolean {
+  return method === "GET" ? path === "/snapshot" : method !== "HEAD";
 }

@@ -4,6 +4,7 @@
  */
 
 import { ServerResponse } from "node:http";
+import type { LogFields } from "../../../actor/context.ts";
 import { assert } from "../../../errors/assert.ts";
 import { BalsaError } from "../../../errors/balsa-error.ts";
 import type { ErrorCode } from "../../../errors/codes.ts";
@@ -47,16 +48,20 @@ export class Exchange {
   ticket: ExchangeTicket | undefined = undefined;
   /** The token that it was sent with; undefined where it needs none. */
   grant: Grant | undefined = undefined;
+  /** The node whose certificate authenticated it; empty for any other request. */
+  node = "";
   /** Who sent it, for the operator's log; empty when nobody knows. */
   sender = "";
   /** Whether the token has been found to have the right. */
   isJudged = false;
-  /** Told when an answer begins whose end is not known, to a request with a token. */
+  /** Told when an answer begins whose end is not known, to a request with a token or a node's certificate. */
   onOpen: ((exchange: Exchange) => void) | undefined = undefined;
-  /** Told the status once; set where the operator's log is to say what became of the request. */
-  audit: ((status: number) => void) | undefined = undefined;
+  /** Called with the status, for the audit log. */
+  audit: ((exchange: Exchange, status: number) => void) | undefined = undefined;
   /** What it is about, for that log, where its path does not say. */
   subject = "";
+  /** More fields for that log. */
+  details: LogFields | undefined = undefined;
   /** The origin that the answer's CORS fields name; empty for none. */
   origin = "";
   /** The value of the response's `Balsa-Cluster-Id`; empty for none. */
@@ -201,7 +206,7 @@ export class Exchange {
     const tookMs = nowMs - this.startedAtMs;
     meter.count(method, status);
     meter.record(this.kind, tookMs);
-    this.audit?.(status);
+    this.audit?.(this, status);
     // A backup takes as long as its client.
     if (tookMs >= slow.thresholdMs && this.kind !== "backup") slow.onAnswered(this, status, nowMs);
     if (this.releaseBody !== undefined) this.releaseBody();

@@ -14,6 +14,8 @@ import type { IngressRequest, MemberChange, Outcome } from "../request.ts";
 import { refuseWriteName } from "../writes/idempotency.ts";
 import { parseJoin, parseMemberId, parseUpdate } from "./bodies.ts";
 
+type ChangeRequest = Extract<IngressRequest, { readonly kind: "changeMembers" | "transfer" }>;
+
 const noParameters: readonly string[] = [];
 
 export class MemberRequests implements Answerer {
@@ -99,9 +101,10 @@ export class MemberRequests implements Answerer {
    * What raft does with members is not judged when it is applied, as writes are. So this node knows first of every token that
    * was revoked before the request.
    */
-  #receive(exchange: Exchange, timeoutMs: number, requestOf: (body: Uint8Array) => IngressRequest): void {
+  #receive(exchange: Exchange, timeoutMs: number, requestOf: (body: Uint8Array) => ChangeRequest): void {
     this.#requests.receive(exchange, this.#requests.options.bodyBytesMax, (body) => {
       const request = requestOf(body);
+      describeForAudit(exchange, request);
       const submit = (): void => this.#requests.submit(exchange, this, request, timeoutMs);
       if (exchange.grant === undefined) return submit();
       this.#requests.catchUp(exchange, timeoutMs, () => {
@@ -109,6 +112,17 @@ export class MemberRequests implements Answerer {
         submit();
       });
     });
+  }
+}
+
+function describeForAudit(exchange: Exchange, request: ChangeRequest): void {
+  const change = request.kind === "transfer" ? request : request.change;
+  exchange.subject = `member ${JSON.stringify(change.kind === "join" ? change.member.nodeId : change.nodeId)}`;
+  if (change.kind === "join") {
+    const { httpAddr, raftAddr, joinsAs } = change.member;
+    exchange.details = { httpAddr, raftAddr, joinsAs };
+  } else if (change.kind === "update") {
+    exchange.details = { httpAddr: change.httpAddr, raftAddr: change.raftAddr };
   }
 }
 

@@ -34,6 +34,7 @@ export class Backups {
     const parameters = parseQuery(queryText, backupParameters);
     const level = parseLevel(parameters);
     const withTokens = parseFlag(parameters, "tokens");
+    exchange.subject = "a backup";
     const onMoment = (read: ReadMoment): Promise<void> => this.#answer(exchange, withTokens, read);
     const asked = { kind: "admin" } as const;
     this.#moments.submit(exchange, { level, revision: undefined, onMoment, asked, turnstile: this.#turnstile });
@@ -47,6 +48,8 @@ export class Backups {
     headers.push("Content-Disposition", `attachment; filename="backup-${revision}.balsa"`);
     headers.push(...momentHeaders(revision, ageMs));
     if (exchange.request.method === "HEAD") return exchange.sendWhole(200, headers, "");
+    const details = { revision, withTokens, complete: false };
+    exchange.details = details;
     const stream = new AnswerStream(exchange, 200, headers);
     const { clusterId } = this.#requests.options;
     const untilMs = performance.now() + backupMsMax;
@@ -55,6 +58,7 @@ export class Backups {
         if (performance.now() > untilMs || !(await stream.write(piece))) return;
         await giveWay(this.#requests);
       }
+      details.complete = true;
       stream.end();
     } catch (error) {
       // The state was replaced under it: the client sees that the file is not whole, and begins again.

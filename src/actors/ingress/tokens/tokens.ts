@@ -4,6 +4,7 @@
  */
 
 import { createHash } from "node:crypto";
+import type { LogFields } from "../../../actor/context.ts";
 import { decode, encode } from "../../../codec/codec.ts";
 import { BalsaError } from "../../../errors/balsa-error.ts";
 import type { SettingChange } from "../../../kv/setting.ts";
@@ -44,6 +45,7 @@ export class Tokens {
       exchange.subject = `token ${JSON.stringify(ask.name)}`;
       const secret = makeSecret();
       const token = tokenOf(ask, secret);
+      exchange.details = permissionsOf(token);
       const answer = (_: Exchange, outcome: Outcome): void => {
         if (outcome.kind !== "applied") return;
         const { result } = outcome;
@@ -125,10 +127,21 @@ function tokenOf({ ttlMs, rights }: TokenAsk, secret: string): Token {
 }
 
 /** Without anything that the secret could be found by. */
-function shown(name: string, { endsAtMs, rights }: Token): { readonly name: string } {
-  const { read, write, observe, admin } = rights;
-  const expiresAt = endsAtMs === 0 ? null : new Date(endsAtMs).toISOString();
+function shown(name: string, token: Token): { readonly name: string } {
+  const { read, write, observe, admin } = token.rights;
+  const expiresAt = expiryOf(token);
   return { name, ...{ read: read.map(shownPrefix), write: write.map(shownPrefix), observe, admin, expiresAt } };
+}
+
+/** For the audit log. The prefixes are JSON, so that no prefix can pass for two, or for another field. */
+function permissionsOf(token: Token): LogFields {
+  const { read, write, observe, admin } = token.rights;
+  const listed = (prefixes: readonly Uint8Array[]): string => JSON.stringify(prefixes.map(shownPrefix));
+  return { read: listed(read), write: listed(write), observe, admin, expiresAt: expiryOf(token) };
+}
+
+function expiryOf({ endsAtMs }: Token): string | null {
+  return endsAtMs === 0 ? null : new Date(endsAtMs).toISOString();
 }
 
 function shownPrefix(prefix: Uint8Array): unknown {
