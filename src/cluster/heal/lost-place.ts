@@ -44,6 +44,8 @@ export class LostPlace {
   readonly #places: readonly NodePlace[];
   readonly #surroundings: Surroundings;
   #said = "";
+  /** Why a node denied the latest request for the members, if one did. */
+  #denial: string | null = null;
 
   constructor(identity: Claimant, places: readonly NodePlace[], surroundings: Surroundings) {
     this.#identity = identity;
@@ -74,7 +76,10 @@ export class LostPlace {
           `${nodeId} was removed from its cluster, and its data is damaged: nothing is to be refilled`,
         );
       }
-      const obstacle = view === null ? `none of ${this.#places.join(", ")} answers` : obstacleFor(nodeId, view.members);
+      const obstacle =
+        view === null
+          ? (this.#denial ?? `none of ${this.#places.join(", ")} answers`)
+          : obstacleFor(nodeId, view.members);
       // Who answers in its name may be the one that has replaced it.
       if (view !== null && own?.healthy === true) await this.#isOwn(view.url, own);
       if (view === null || own === undefined || obstacle !== null) {
@@ -134,6 +139,7 @@ export class LostPlace {
 
   /** Of the first that belongs to the same cluster and knows a leader, else of any that answers. */
   async #view(): Promise<View | null> {
+    this.#denial = null;
     const views = await Promise.all(this.#places.map((place) => this.#viewAt(place).catch(() => null)));
     const found = views.filter((view) => view !== null);
     return found.find(isLed) ?? found[0] ?? null;
@@ -142,6 +148,7 @@ export class LostPlace {
   async #viewAt(place: NodePlace): Promise<View | null> {
     const { calls } = this.#surroundings;
     const status = await calls.ask("GET", place, "/status", undefined, this.#within(askTimeoutMs));
+    if (status.status === 401) this.#denial = `${status.url} rejects this node: ${detailOf(status)}`;
     if (status.body["clusterId"] !== this.#identity.clusterId) return null;
     const { url } = status;
     const { body } = await calls.ask("GET", url, "/cluster/members", undefined, this.#within(askTimeoutMs));

@@ -1,5 +1,6 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { LostPlace } from "../../../src/cluster/heal/lost-place.ts";
@@ -31,6 +32,20 @@ describe("the place of a node that has lost its data", () => {
     const place = new LostPlace({ nodeId: "n3", clusterId: "c", incarnation: "old" }, [url], surroundings);
     expect(String(await failureOf(place.awaitConsent(null, 0)))).to.match(/^StartError: n3 was removed/);
     expect(said).to.deep.equal(["waiting to be refilled: no leader answers"]);
+    server.close().closeAllConnections();
+  });
+
+  it("says why the cluster rejects the node", async () => {
+    const problem = { code: "UNAUTHENTICATED", detail: "n3 was removed from this cluster" };
+    const server = createServer((_, response) => response.writeHead(401).end(JSON.stringify(problem)));
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const stop = new AbortController();
+    const say = (_: string, message: string): void => stop.abort(message);
+    const surroundings = { calls: plainCalls, peers: [], say, silenceMs: 0, signal: stop.signal };
+    const place = new LostPlace({ nodeId: "n3", clusterId: "c", incarnation: "old" }, [url], surroundings);
+    await failureOf(place.awaitConsent(null, 0));
+    expect(stop.signal.reason).to.include(`${url} rejects this node`).and.include(problem.detail);
     server.close().closeAllConnections();
   });
 });
