@@ -1,5 +1,6 @@
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
+import { runCli } from "../cli/run-cli.ts";
 import { eventually, fetchJson, type NodeProcess, ProcessCluster } from "./support/node-process.ts";
 import { SmallDisk, whyNoSmallDisk } from "./support/small-disk.ts";
 
@@ -57,6 +58,9 @@ describe("nodes on full disks", function () {
       const { alarms } = await fetchJson(`${node.url}/status`);
       expect(alarms).to.have.nested.property("[0].kind", "storage-full");
     }
+    const created = await runCli(["token", "create", "ops", "--admin", "--data", all[1]?.node.addresses.data ?? ""]);
+    expect(created.stderr).to.equal("");
+    expect(created.stdout.toString()).to.match(/^balsa_/);
     for (const { disk } of all) disk.free();
     for (const { node } of all) await answers(node, 204, "PUT", "/key/new", "1");
   });

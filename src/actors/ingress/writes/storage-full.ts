@@ -17,7 +17,8 @@ export function addsData(operation: Operation | TransactionOperation): boolean {
     case "sessionOpen":
       return true;
     case "setting":
-      return operation.value !== null;
+      // An operator who has lost all tokens needs a new one to delete anything. `settingsBytesMax` bounds their size.
+      return operation.value !== null && operation.space !== "tokens";
     case "txn":
       // Which branch is taken shows only when it is applied.
       return operation.transaction.success.some(addsData) || operation.transaction.failure.some(addsData);

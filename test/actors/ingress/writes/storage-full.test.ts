@@ -14,11 +14,12 @@ function txn(success: readonly TransactionOperation[], failure: readonly Transac
 }
 
 describe("nearly full disks", () => {
-  it("refuse what may add data, and nothing that frees space or keeps a lease", () => {
+  it("refuse what may add data, and nothing that frees space, keeps a lease or creates a token", () => {
     const adding: Operation[] = [
       { kind: "put", key, value: key, leaseId: 0, condition: none },
       { kind: "putAll", pairs: [{ key, value: key }] },
       { kind: "leaseGrant", ttlMs: 1000 },
+      { kind: "setting", space: "caches", name: key, value: key, expected: "absent" },
       { kind: "txn", transaction: txn([], [put]) },
       { kind: "txn", transaction: txn([{ kind: "txn", transaction: txn([put]) }]) },
     ];
@@ -30,6 +31,7 @@ describe("nearly full disks", () => {
       { kind: "leaseRevoke", leaseId: 1 },
       { kind: "leaseExpire", leaseId: 1, renewal: 1 },
       { kind: "compact", revision: 1 },
+      { kind: "setting", space: "tokens", name: key, value: key, expected: "absent" },
     ];
     expect(adding.map(addsData)).to.deep.equal(adding.map(() => true));
     expect(other.map(addsData)).to.deep.equal(other.map(() => false));
