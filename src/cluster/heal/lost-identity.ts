@@ -3,7 +3,7 @@
  * How a node that does not know any more whose its directory is finds out, and what it does if nothing there says so.
  */
 
-import { mkdir, readFile, realpath } from "node:fs/promises";
+import { readFile, realpath } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { StartError } from "../../errors/balsa-error.ts";
@@ -89,6 +89,5 @@ async function findPlace(
 async function requireUnused({ path, logDirectory }: DataDirectory): Promise<void> {
   // It brings LevelDB, and whoever imports Balsa has to be told in words when that is missing.
   const { lockDirectory } = await import("../../storage/log/directory-lock.ts");
-  await mkdir(logDirectory, { recursive: true });
   await (await lockDirectory(join(logDirectory, "in-use"), path))();
 }

@@ -10,7 +10,14 @@ import { closeSync, fdatasyncSync, fstatSync, openSync, readSync, writeSync } fr
 import { open, readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { StorageError } from "../../errors/balsa-error.ts";
-import { errorCode, makeDirectoryDurably, removeDurably, renameDurably, syncDirectory } from "../files.ts";
+import {
+  errorCode,
+  makeDirectoryDurably,
+  privateFileMode,
+  removeDurably,
+  renameDurably,
+  syncDirectory,
+} from "../files.ts";
 import type { LogFiles } from "./log-files.ts";
 
 /** Zeros are written and synced in pieces, so that a write of the log never waits for many of them. */
@@ -55,7 +62,7 @@ export class DiskLogFiles implements LogFiles {
   async create(name: string, bytes: number): Promise<void> {
     const path = join(this.place, name);
     try {
-      const file = await open(path, "w");
+      const file = await open(path, "w", privateFileMode);
       try {
         for (let position = 0; position < bytes; position += zeros.length) {
           await file.writeFile(zeros.subarray(0, bytes - position));

@@ -7,7 +7,7 @@ import { type FileHandle, open } from "node:fs/promises";
 import { StorageError } from "../../errors/balsa-error.ts";
 import type { EntryId, NodeId, SnapshotMetadata } from "../../raft/types.ts";
 import { isDiskFull } from "../disk-space.ts";
-import { errorCode, removeDurably } from "../files.ts";
+import { errorCode, privateFileMode, removeDurably } from "../files.ts";
 import type { SnapshotJobs } from "./jobs.ts";
 import type { SnapshotDirectory } from "./snapshot-directory.ts";
 
@@ -92,7 +92,7 @@ export class IncomingSnapshot {
     await this.close();
     const id = { index: snapshot.lastIncludedIndex, term: snapshot.lastIncludedTerm };
     const path = this.#directory.incomingPath(id);
-    this.#transfer = { from, id, path, file: await failing(path, () => open(path, "w+")), offset: 0 };
+    this.#transfer = { from, id, path, file: await failing(path, () => open(path, "w+", privateFileMode)), offset: 0 };
   }
 
   async #finish(transfer: Transfer): Promise<ChunkVerdict> {

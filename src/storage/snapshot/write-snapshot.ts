@@ -6,7 +6,7 @@
 import { createHash } from "node:crypto";
 import { type FileHandle, open } from "node:fs/promises";
 import { StorageError } from "../../errors/balsa-error.ts";
-import { errorCode } from "../files.ts";
+import { errorCode, privateFileMode } from "../files.ts";
 import type { StateSnapshot } from "../state/state-storage.ts";
 import {
   blockBytesTarget,
@@ -45,7 +45,7 @@ export async function writeSnapshot(
   isStopped: () => boolean,
 ): Promise<number> {
   try {
-    const file = await open(path, "w");
+    const file = await open(path, "w", privateFileMode);
     try {
       const writer = new SnapshotWriter(file);
       await writer.writeHead(header);

@@ -14,7 +14,7 @@ import { crc32 } from "node:zlib";
 import { StorageError } from "../../errors/balsa-error.ts";
 import { putUint32, putWhole, uint32At, wholeAt } from "../../kv/keys.ts";
 import type { RowChange, RowChanges } from "../../kv/row.ts";
-import { errorCode, removeDurably } from "../files.ts";
+import { errorCode, privateFileMode, removeDurably } from "../files.ts";
 
 export interface RedoBatch<Rows extends RowChanges = readonly RowChange[]> {
   /** As `StateMeta.batch`. */
@@ -58,7 +58,7 @@ export class RedoFile {
     this.#memory ??= new Uint8Array(headBytes + redoBytesMax);
     const bytes = encodeInto(this.#memory, batch);
     try {
-      this.#descriptor ??= openSync(this.#path, "w+");
+      this.#descriptor ??= openSync(this.#path, "w+", privateFileMode);
       for (let at = 0; at < bytes; ) at += writeSync(this.#descriptor, this.#memory, at, bytes - at, at);
     } catch (cause) {
       throw new StorageError(`cannot write the state in ${this.#path}: ${errorCode(cause)}`, { cause });
