@@ -8,6 +8,7 @@ import type { AgentOptions, Agent as SecureAgent } from "node:https";
 import type { SecureContext } from "node:tls";
 import { BalsaError } from "../errors/balsa-error.ts";
 import { messageOf } from "../errors/caught.ts";
+import { fileErrorReason, shownPath } from "../errors/secret.ts";
 import { portOf } from "./endpoints.ts";
 import { isTlsAnswer, refusesClient, tlsFailureOf } from "./tls-failure.ts";
 import type { TlsOptions } from "./tls-options.ts";
@@ -79,9 +80,16 @@ async function readContext(tls: TlsOptions): Promise<SecureContext> {
 
 async function pemOf(source: string | Uint8Array | undefined): Promise<string | undefined> {
   if (source === undefined) return undefined;
-  const bytes = isPath(source) ? await (await import("node:fs/promises")).readFile(source) : Buffer.from(source);
+  const bytes = isPath(source) ? await readPath(source) : Buffer.from(source);
   // Of files that were put together without a line end between them, OpenSSL would read the first alone.
   return bytes.toString("latin1").replaceAll("----------BEGIN ", "-----\n-----BEGIN ");
+}
+
+async function readPath(path: string): Promise<Buffer> {
+  const { readFile } = await import("node:fs/promises");
+  return await readFile(path).catch((cause: unknown) => {
+    throw new Error(`${fileErrorReason(cause) ?? "it cannot be read"}: ${shownPath(path)}`);
+  });
 }
 
 function isPath(source: string | Uint8Array | undefined): source is string {

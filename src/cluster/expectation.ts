@@ -5,13 +5,14 @@
 
 import { parseAddress } from "../address/address.ts";
 import { originUrl } from "../cache/origin-url.ts";
+import { quoted } from "../errors/secret.ts";
 
 /** Null when the value is right; otherwise what it has to be, to be read after "has to be". */
 export type Expectation = (value: unknown) => string | null;
 
 /** A wrong value as a message shows it. */
 export function shown(value: unknown): string {
-  if (typeof value === "string") return JSON.stringify(value.length > 60 ? `${value.slice(0, 60)}…` : value);
+  if (typeof value === "string") return quoted(value, 60);
   if (typeof value === "function") return "a function";
   if (Array.isArray(value)) return value.length === 0 ? "an empty list" : "a list";
   if (typeof value === "object" && value !== null) return "an object";

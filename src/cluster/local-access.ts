@@ -53,10 +53,19 @@ export class LocalAccess {
 /** Throws a StartError when no node runs on the directory, or this user may not read it. */
 export function readLocalDoor(directory: string): LocalDoor {
   try {
-    const { url, token }: Partial<LocalDoor> = JSON.parse(readFileSync(join(directory, fileName), "utf8"));
+    const { url, token } = parseDoor(readFileSync(join(directory, fileName), "utf8"));
     if (typeof url === "string" && typeof token === "string") return { url, token };
     throw new Error(`${fileName} is damaged: restart the node`);
   } catch (cause) {
     throw new StartError(`no node can be reached by the directory ${directory}: ${messageOf(cause)}`, { cause });
+  }
+}
+
+/** Empty if the text is not JSON. The error of `JSON.parse` would quote the token. */
+function parseDoor(text: string): Partial<LocalDoor> {
+  try {
+    return JSON.parse(text) ?? {};
+  } catch {
+    return {};
   }
 }

@@ -3,8 +3,9 @@
  * What a program left out of a node's options, filled in.
  */
 
+import { withoutSecrets } from "../errors/secret.ts";
 import { defaults } from "./defaults.ts";
-import type { NodeOptions, StartOptions } from "./options.ts";
+import type { LogLine, NodeOptions, StartOptions } from "./options.ts";
 import { temporaryDirectory } from "./temporary-directory.ts";
 
 /** Makes the directory when none is named: then it is temporary, and the node's to remove. Undefined is left out. */
@@ -28,9 +29,17 @@ export async function completeOptions(
     leaseReads: false,
     historyBytesMax: defaults.historyBytesMax,
     slowRequestMs: defaults.slowRequestMs,
-    log: () => undefined,
     ...given,
+    log: (line) => given.log?.(lineWithoutSecrets(line)),
     data: given.data ?? (await temporaryDirectory()),
   };
   return { options, temporary };
+}
+
+function lineWithoutSecrets(line: LogLine): LogLine {
+  const fields = Object.entries(line.fields).map(([name, value]) => [
+    name,
+    typeof value === "string" ? withoutSecrets(value) : value,
+  ]);
+  return { ...line, message: withoutSecrets(line.message), fields: Object.fromEntries(fields) };
 }

@@ -15,10 +15,10 @@ export type ParsedJson =
 export function parseJsonText(text: string): ParsedJson {
   try {
     return { kind: "value", value: JSON.parse(text) };
-  } catch (error) {
+  } catch {
     const fault = findFault(text);
-    // Should the two ever disagree, what `JSON.parse` says is still true.
-    const why = fault === undefined ? String(error) : `${placeOf(text, fault.at)}: ${fault.why}`;
+    // Should the two ever disagree, the message of `JSON.parse` is not used: it quotes the text.
+    const why = fault === undefined ? "it cannot be parsed" : `${placeOf(text, fault.at)}: ${fault.why}`;
     return { kind: "fault", why };
   }
 }

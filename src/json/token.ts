@@ -17,7 +17,8 @@ const numberForm = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
 const wordForm = /[\p{L}\p{N}_$.+-]+/uy;
 const words: ReadonlySet<string> = new Set(["true", "false", "null"]);
 const foreignWords: ReadonlySet<string> = new Set(["NaN", "Infinity", "undefined", "None", "nil"]);
-const shownMax = 20;
+/** Words that messages repeat. Any other may be a secret, or a part of one: a file with a token is read as JSON by mistake. */
+const harmlessWord = /^(?:\p{Lu}?\p{Ll}{1,12}|[\d.+-]{1,20}|0x[\da-fA-F]{1,8})$/u;
 /** What begins nearly every part. */
 const usual = '{}[],:"0123456789-tfn';
 
@@ -47,7 +48,7 @@ export function faultInNumber(text: string, from: number): JsonFault | number {
   const end = endOf(numberForm, text, from);
   const wordEnd = endOf(wordForm, text, from);
   if (end > from && wordEnd <= end) return end;
-  const word = text.slice(from, Math.min(wordEnd, from + shownMax));
+  const word = shownWord(text.slice(from, wordEnd));
   return { at: from, why: `${word} is not a number as JSON writes them, such as 0.5 or -12` };
 }
 
@@ -60,7 +61,11 @@ export function strangeWord(text: string, from: number): JsonFault | number {
   const lower = word.toLowerCase();
   if (words.has(lower)) return { at: from, why: `${word} is written ${lower}` };
   if (foreignWords.has(word)) return { at: from, why: `JSON has no ${word}` };
-  return { at: from, why: `${word.slice(0, shownMax)} is no value: a text stands in double quotes` };
+  return { at: from, why: `${shownWord(word)} is no value: a text stands in double quotes` };
+}
+
+function shownWord(word: string): string {
+  return harmlessWord.test(word) ? word : "this";
 }
 
 /** What JSON has nowhere outside of strings, though other notations do. */

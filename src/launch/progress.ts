@@ -4,6 +4,7 @@
  */
 
 import { stripVTControlCharacters } from "node:util";
+import { withoutSecrets } from "../errors/secret.ts";
 
 const shownAfterMs = 1_000;
 const drawnEveryMs = 250;
@@ -62,7 +63,7 @@ class ProgressLine {
 
   #show(known: number): void {
     const passedMs = performance.now() - this.#startedAt;
-    const what = stripVTControlCharacters(this.#text());
+    const what = withoutSecrets(stripVTControlCharacters(this.#text()));
     if (!this.#free || what === "" || passedMs < shownAfterMs) return;
     const passed = ` (${Math.floor(passedMs / 1_000)} s)`;
     // Some terminals do not know how wide they are. A full line would wrap.

@@ -6,6 +6,7 @@
 import { readFile, stat } from "node:fs/promises";
 import { StartError } from "../errors/balsa-error.ts";
 import { messageOf } from "../errors/caught.ts";
+import { fileErrorReason, shownPath } from "../errors/secret.ts";
 import { type PemContents, PemError, readPem } from "./pem.ts";
 
 export type PemSource = string | Uint8Array;
@@ -27,7 +28,12 @@ export async function readSource(source: PemSource, what: string): Promise<PemCo
   try {
     return readPem(await bytesOf(source));
   } catch (cause) {
-    throw new StartError(`${nameOf(source, what)}: ${reasonOf(cause)}`, { cause });
+    const [path, reason] = [pathOf(source), fileErrorReason(cause)];
+    if (path === undefined || reason === undefined)
+      throw new StartError(`${nameOf(source, what)}: ${messageOf(cause)}`, { cause });
+    // Without the cause, which repeats the value.
+    const name = shownPath(path);
+    throw new StartError(`${name === path ? name : `the path of the ${what} ${name}`}: ${reason}`);
   }
 }
 
@@ -40,11 +46,4 @@ async function bytesOf(source: PemSource): Promise<Buffer> {
     throw new PemError("it holds neither keys nor certificates");
   }
   return await readFile(path);
-}
-
-function reasonOf(cause: unknown): string {
-  const code = (cause as NodeJS.ErrnoException).code;
-  if (code === "ENOENT" || code === "ENOTDIR") return "there is no such file";
-  if (code === "EACCES" || code === "EPERM") return "this user may not read it";
-  return messageOf(cause);
 }

@@ -6,7 +6,8 @@
 import { readFileSync } from "node:fs";
 import type { TlsOptions } from "../../client/tls-options.ts";
 import { StartError } from "../../errors/balsa-error.ts";
-import { isError, messageOf } from "../../errors/caught.ts";
+import { messageOf } from "../../errors/caught.ts";
+import { fileErrorReason, shownPath } from "../../errors/secret.ts";
 import { decodeJsonText } from "../../json/text.ts";
 import { type Flags, type Settings, UsageError } from "./resolve.ts";
 import { tokenVariable } from "./variables.ts";
@@ -61,8 +62,8 @@ function readFrom<T>(flag: string, path: string, read: (bytes: Buffer) => T): T 
   try {
     return read(readFileSync(path));
   } catch (cause) {
-    const code = isError(cause) && "code" in cause ? cause.code : undefined;
-    const why = code === "ENOENT" ? "there is no such file" : messageOf(cause);
-    throw new UsageError(`${flag}: ${path}: ${why}`);
+    const reason = fileErrorReason(cause);
+    if (reason === undefined) throw new UsageError(`${flag}: ${path}: ${messageOf(cause)}`);
+    throw new UsageError(`${flag}: ${shownPath(path)}: ${reason}`);
   }
 }

@@ -7,6 +7,7 @@ import { Argument, Command, CommanderError, Option } from "commander";
 import { packageVersion } from "../../cluster/package-files.ts";
 import { StartError } from "../../errors/balsa-error.ts";
 import { isError } from "../../errors/caught.ts";
+import { withoutSecrets } from "../../errors/secret.ts";
 import { endIfHungUp } from "../../launch/stop-signal.ts";
 import { arrange } from "./arrange.ts";
 import { addBackupCommands } from "./backup-program.ts";
@@ -51,6 +52,7 @@ Examples:
 /** Runs one command and leaves its exit code in `process.exitCode`; a command that ends the process does it itself. */
 export async function run(typed: readonly string[]): Promise<void> {
   ignoreBrokenPipes();
+  keepSecretsOffStderr();
   try {
     const run: Run = { code: 0 };
     const program = makeProgram(run);
@@ -59,6 +61,9 @@ export async function run(typed: readonly string[]): Promise<void> {
     // The nodes of a cluster have its variables, and it has spoken of them already.
     const variables = process.env["BALSA_PARENT"] === undefined ? Object.keys(process.env) : [];
     for (const line of misspeltVariables(variables)) process.stderr.write(`balsa: ${line}\n`);
+    program.hook("preAction", (_, action) => {
+      if (opensDatabase.has(action.name())) process.umask(0o077);
+    });
     await program.parseAsync([...args], { from: "user" });
     endIfHungUp();
     process.exitCode = run.code;
@@ -75,6 +80,17 @@ function ignoreBrokenPipes(): void {
     });
   }
 }
+
+/** Filters the stream itself, because commander and Node's own errors repeat arguments too. Data goes to stdout. */
+function keepSecretsOffStderr(): void {
+  const { stderr } = process;
+  const write = stderr.write.bind(stderr);
+  stderr.write = (chunk: string | Uint8Array, ...rest: unknown[]): boolean =>
+    Reflect.apply(write, undefined, [typeof chunk === "string" ? withoutSecrets(chunk) : chunk, ...rest]);
+}
+
+/** These commands open LevelDB, which takes the modes of its files from the umask. They run no command of the user's. */
+const opensDatabase: ReadonlySet<string> = new Set(["serve", "doctor", "recover", "restore", "save"]);
 
 function explain(cause: unknown): number {
   if (cause instanceof CommanderError) return cause.exitCode === 0 ? 0 : 2;

@@ -4,6 +4,7 @@
  */
 
 import { BalsaError } from "../../errors/balsa-error.ts";
+import { quoted } from "../../errors/secret.ts";
 import { OptionError } from "./option-error.ts";
 
 const lengthMax = 100;
@@ -46,10 +47,9 @@ export async function about<T>(call: string, given: unknown, work: () => Promise
   }
 }
 
-/** A value as a program would write it, cut short. */
+/** A value as a program would write it, cut short, and without what may be a secret. */
 export function shown(value: unknown): string {
-  if (typeof value === "string")
-    return JSON.stringify(value.length > lengthMax ? `${value.slice(0, lengthMax)}…` : value);
+  if (typeof value === "string") return quoted(value, lengthMax);
   if (typeof value === "function") return "a function";
   if (typeof value !== "object" || value === null) return String(value);
   if (isBytes(value)) return shownBytes(value);

@@ -5,8 +5,8 @@
 
 import { STATUS_CODES } from "node:http";
 import { type ErrorCode, errorKinds } from "../../../errors/codes.ts";
+import { withoutSecrets } from "../../../errors/secret.ts";
 import { knownMethods } from "../routes.ts";
-import { withoutSecrets } from "../tokens/secret.ts";
 
 export const problemType = "application/problem+json";
 
