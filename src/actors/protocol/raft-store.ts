@@ -47,6 +47,8 @@ export interface StoreProposalTaken {
 /** Makes a snapshot of the state as applied now, in the background. Answered by `snapshotTaken`. */
 export interface TakeSnapshot {
   readonly kind: "takeSnapshot";
+  /** The newest snapshot is unusable: make one even if nothing was applied since. */
+  readonly replace?: true;
 }
 
 /** Answered by `snapshotChunk`. */
@@ -124,8 +126,14 @@ export interface SnapshotChunk {
   readonly offset: number;
   readonly bytes: Uint8Array;
   readonly last: boolean;
-  /** False when there is no such snapshot any more: start again with the newest. */
+  /** False when the snapshot is missing or damaged: start again with the newest. */
   readonly found: boolean;
+}
+
+/** A snapshot that was to be sent is missing or damaged. Comes with each `snapshotChunk` that was not found. */
+export interface SnapshotUnusable {
+  readonly kind: "snapshotUnusable";
+  readonly lastIncludedIndex: LogIndex;
 }
 
 export interface SnapshotChunkStored {
@@ -169,6 +177,7 @@ export type StoreToRaft =
   | Applied
   | SnapshotTaken
   | SnapshotChunk
+  | SnapshotUnusable
   | SnapshotChunkStored
   | SnapshotInstalled
   | StoreProposal

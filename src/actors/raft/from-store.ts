@@ -27,6 +27,8 @@ export function onStore(state: RaftActorState, message: StoreToRaft, effects: Ra
       return onAppliedSeen(state, message.index);
     case "snapshotTaken":
       return onSnapshotTaken(state, message, effects);
+    case "snapshotUnusable":
+      return onSnapshotUnusable(state, message.lastIncludedIndex, effects);
     case "snapshotInstalled":
       return onSnapshotInstalled(state, message, effects);
     case "storeProposal": {
@@ -83,6 +85,14 @@ function onSnapshotTaken(
   state.newestSnapshot = message.snapshot;
   effects.toLog.push({ kind: "recordSnapshot", snapshot: message.snapshot });
   step(startedCore(state), { kind: "snapshotTaken", snapshot: message.snapshot });
+}
+
+/** Replaces the newest snapshot. If that is not possible now, the follower's next transfer fails and reports it again. */
+function onSnapshotUnusable(state: RaftActorState, index: LogIndex, effects: RaftActorEffects): void {
+  const isNewest = index === startedCore(state).snapshot.lastIncludedIndex;
+  if (!isNewest || state.snapshotUnderWay || state.space.own === "none") return;
+  state.snapshotUnderWay = true;
+  effects.toStore.push({ kind: "takeSnapshot", replace: true });
 }
 
 function onSnapshotInstalled(

@@ -38,7 +38,7 @@ export class SnapshotTraffic {
     this.#toStore = toStore;
   }
 
-  /** Reads the chunks of one snapshot for one peer. Rejects when the snapshot is gone or another transfer began. */
+  /** Reads the chunks of one snapshot for one peer. Rejects when the snapshot is gone or damaged, or another transfer began. */
   reader(to: NodeId, { lastIncludedIndex, lastIncludedTerm }: SnapshotMetadata): ReadSnapshotPart {
     return (offset) =>
       new Promise((resolve, reject) => {
@@ -70,7 +70,7 @@ export class SnapshotTraffic {
     if (waiting?.lastIncludedIndex !== lastIncludedIndex || waiting.offset !== offset) return;
     this.#reading.delete(to);
     if (found) waiting.resolve({ bytes, last });
-    else waiting.reject(new Error("the snapshot is gone; the next one will be sent"));
+    else waiting.reject(new Error("the snapshot is gone or damaged; the next one will be sent"));
   }
 
   #settleStored({ from, lastIncludedIndex, offset, last, accepted }: SnapshotChunkStored): void {

@@ -18,6 +18,7 @@ import { removeDurably } from "../../storage/files.ts";
 import type { StateSize } from "../../storage/reserve.ts";
 import type { IncomingSnapshot } from "../../storage/snapshot/incoming-snapshot.ts";
 import type { SnapshotJobs } from "../../storage/snapshot/jobs.ts";
+import { OutgoingSnapshots } from "../../storage/snapshot/outgoing-snapshots.ts";
 import type { SnapshotDirectory } from "../../storage/snapshot/snapshot-directory.ts";
 import { SnapshotStoppedError, writeSnapshot } from "../../storage/snapshot/write-snapshot.ts";
 import { configurationIn } from "../../storage/state/configuration-in.ts";
@@ -59,6 +60,7 @@ interface Live extends OpenedGeneration {
 
 export class StoreDisk {
   readonly #parts: StoreDiskParts;
+  readonly #outgoing: OutgoingSnapshots;
   #opened: Live;
   /** Built and valid on disk, not entered by ingress yet: batches still go nowhere else. */
   #next: Live | null = null;
@@ -75,6 +77,7 @@ export class StoreDisk {
 
   constructor(parts: StoreDiskParts, opened: OpenedGeneration) {
     this.#parts = parts;
+    this.#outgoing = new OutgoingSnapshots(parts.snapshots, parts.jobs, (message) => parts.log("warn", message));
     this.#spaceBounds = {
       ...spaceBounds,
       get bytesMin() {
@@ -214,6 +217,7 @@ export class StoreDisk {
       path = snapshots.makingPath(id);
       const bytes = await writeSnapshot(path, { metadata, meta }, rows, jobs, () => this.#isStopped);
       await snapshots.adopt(path, id);
+      this.#outgoing.reset();
       return { kind: "snapshotMade", snapshot: metadata, bytes };
     } catch (error) {
       if (error instanceof SnapshotStoppedError) return noSnapshot;
@@ -230,7 +234,7 @@ export class StoreDisk {
   async #readChunk(message: ReadSnapshotChunk): Promise<StoreInput> {
     const { to, lastIncludedIndex, lastIncludedTerm, offset, bytesMax } = message;
     const id = { index: lastIncludedIndex, term: lastIncludedTerm };
-    const chunk = await this.#parts.snapshots.readChunk(id, offset, bytesMax);
+    const chunk = await this.#outgoing.read({ to, id, offset, bytesMax });
     const { bytes, last } = chunk ?? { bytes: new Uint8Array(0), last: false };
     return {
       kind: "chunkRead",
@@ -267,6 +271,7 @@ export class StoreDisk {
   async #build(snapshot: SnapshotMetadata): Promise<StoreInput> {
     const id = idOf(snapshot);
     const path = await this.#parts.snapshots.takeOn(id);
+    this.#outgoing.reset();
     const { reason } = await this.#parts.jobs.inspectSnapshot(path).catch((cause: unknown) => {
       throw new StorageError(`cannot read the snapshot ${path}`, { cause });
     });

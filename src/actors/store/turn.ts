@@ -7,7 +7,7 @@
 
 import { assert, unreachable } from "../../errors/assert.ts";
 import { levelOf } from "../../raft/members/configuration.ts";
-import type { RaftToStore } from "../protocol/raft-store.ts";
+import type { RaftToStore, SnapshotChunk } from "../protocol/raft-store.ts";
 import { beginBatch, onRested, onRowsRead, onWritten } from "./batch.ts";
 import { beginExpiry, onDueRead, onLeading, onProposalTaken, onTime } from "./expiry.ts";
 import { beginTrim, onHistoryRead } from "./history.ts";
@@ -50,8 +50,7 @@ function onInput(state: StoreState, input: StoreInput): void {
       state.outbox.toRaft.push({ kind: "snapshotTaken", snapshot: input.snapshot, bytes: input.bytes });
       return;
     case "chunkRead":
-      state.outbox.toRaft.push(input.chunk);
-      return;
+      return onChunkRead(state, input.chunk);
     case "chunkStored":
       state.outbox.toRaft.push(input.verdict);
       return;
@@ -82,6 +81,7 @@ function onRaftMessage(state: StoreState, message: RaftToStore): void {
       return onProposalTaken(state, message);
     case "takeSnapshot":
       state.isSnapshotAsked = true;
+      if (message.replace === true) state.snapshotIndex = 0;
       return;
     case "readSnapshotChunk":
       state.outbox.tasks.push({ kind: "readChunk", message });
@@ -99,6 +99,11 @@ function onRaftMessage(state: StoreState, message: RaftToStore): void {
     default:
       return unreachable(message);
   }
+}
+
+function onChunkRead({ outbox }: StoreState, chunk: SnapshotChunk): void {
+  outbox.toRaft.push(chunk);
+  if (!chunk.found) outbox.toRaft.push({ kind: "snapshotUnusable", lastIncludedIndex: chunk.lastIncludedIndex });
 }
 
 /** A snapshot has all that was told as applied. It is read from LevelDB, so it waits for a pending batch. */

@@ -52,6 +52,24 @@ describe("the next snapshot", () => {
     expect(raft.toStore).to.deep.include({ kind: "takeSnapshot" });
   });
 
+  it("is due at once if the newest one is unusable, one at a time and only with free space", async () => {
+    const raft = await SteppedRaft.start(snapshotAt(5));
+    const requestsAfter = async (lastIncludedIndex: number): Promise<unknown[]> => {
+      const before = raft.toStore.length;
+      await raft.turn({ kind: "fromStore", message: { kind: "snapshotUnusable", lastIncludedIndex } });
+      return raft.toStore.slice(before);
+    };
+    const replacement = [{ kind: "takeSnapshot", replace: true }];
+    expect(await requestsAfter(4), "an older one").to.deep.equal([]);
+    expect(await requestsAfter(5)).to.deep.equal(replacement);
+    expect(await requestsAfter(5), "one is being made").to.deep.equal([]);
+    await raft.turn({ kind: "fromStore", message: { kind: "snapshotTaken", snapshot: null, bytes: 0 } });
+    await raft.turn({ kind: "fromStore", message: { kind: "roomChanged", room: "none" } });
+    expect(await requestsAfter(5), "the disk is full").to.deep.equal([]);
+    await raft.turn({ kind: "fromStore", message: { kind: "roomChanged", room: "ample" } });
+    expect(await requestsAfter(5)).to.deep.equal(replacement);
+  });
+
   it("waits until the log exceeds its allowance, unless a bound was asked for", async () => {
     for (const usesLogAllowance of [true, false]) {
       const raft = await SteppedRaft.start(snapshotAt(5));

@@ -1,4 +1,4 @@
-import { readdir, rm } from "node:fs/promises";
+import { readdir, readFile, rm, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { MessageChannel } from "node:worker_threads";
 import { expect } from "chai";
@@ -112,14 +112,20 @@ function puts(from: number, to: number): RaftToStore {
 }
 
 /** A store of entries up to 599, and its snapshot. */
-async function startWithSnapshot(): Promise<{ leader: Harness; snapshot: SnapshotMetadata; fileBytes: number }> {
-  const leader = await start(await temporaryDirectory());
+async function startWithSnapshot(): Promise<{
+  leader: Harness;
+  snapshot: SnapshotMetadata;
+  fileBytes: number;
+  file: string;
+}> {
+  const directory = await temporaryDirectory();
+  const leader = await start(directory);
   leader.raft.edge.send([applyMessage([configurationAt(1)], [configuration]), puts(2, 600)]);
   await leader.raft.next("applied", ({ index }) => index === 599);
   leader.raft.edge.send([{ kind: "takeSnapshot" }]);
   const { snapshot, bytes: fileBytes } = await leader.raft.next("snapshotTaken");
   if (snapshot === null) throw new Error("there is something new");
-  return { leader, snapshot, fileBytes };
+  return { leader, snapshot, fileBytes, file: join(directory, "snapshots", "599-1.snap") };
 }
 
 /** Gives the bytes that were received. */
@@ -138,6 +144,21 @@ async function transfer(leader: Harness, follower: Harness, snapshot: SnapshotMe
     offset = stored.offset;
     if (last) return offset;
   }
+}
+
+/** Reads the snapshot of `startWithSnapshot` as one chunk. Returns whether it was found. */
+async function readAll({ raft }: Harness, to: string): Promise<boolean> {
+  raft.edge.send([
+    { kind: "readSnapshotChunk", to, lastIncludedIndex: 599, lastIncludedTerm: 1, offset: 0, bytesMax: 1e6 },
+  ]);
+  return (await raft.next("snapshotChunk")).found;
+}
+
+async function flipBit(file: string): Promise<void> {
+  const content = await readFile(file);
+  const at = content.length >> 1;
+  content.writeUInt8(content.readUInt8(at) ^ 1, at);
+  await writeFile(file, content);
 }
 
 describe("the store on its thread", () => {
@@ -264,6 +285,30 @@ describe("the store on its thread", () => {
       { kind: "readSnapshotChunk", to: "n2", lastIncludedIndex: 5, lastIncludedTerm: 1, offset: 0, bytesMax: 10 },
     ]);
     expect(await node.raft.next("snapshotChunk")).to.include({ found: false, last: false });
+  });
+
+  for (const [fault, damage, transfers] of [
+    ["has a flipped bit", flipBit, 1],
+    ["is cut off", (file: string) => truncate(file, 100), 1],
+    ["is empty", (file: string) => truncate(file, 0), 0],
+    ["is missing", (file: string) => rm(file), 0],
+  ] as const)
+    it(`stops sending a snapshot that ${fault}, and replaces it although nothing new is applied`, async () => {
+      const { leader, snapshot, file } = await startWithSnapshot();
+      await damage(file);
+      for (let sent = 0; sent < transfers; sent += 1) expect(await readAll(leader, "n2")).to.equal(true);
+      expect(await readAll(leader, "n2")).to.equal(false);
+      expect(await leader.raft.next("snapshotUnusable")).to.include({ lastIncludedIndex: 599 });
+      expect(await readAll(leader, "n3"), "another follower").to.equal(false);
+      leader.raft.edge.send([{ kind: "takeSnapshot", replace: true }]);
+      const taken = await leader.raft.next("snapshotTaken");
+      expect(taken.snapshot).to.deep.equal(snapshot);
+      expect(await transfer(leader, await start(await temporaryDirectory()), snapshot)).to.equal(taken.bytes);
+    });
+
+  it("sends an intact snapshot again after a follower rejected it", async () => {
+    const { leader } = await startWithSnapshot();
+    for (let sent = 0; sent < 3; sent += 1) expect(await readAll(leader, "n2")).to.equal(true);
   });
 
   it("fails its node when the snapshot to install is not there", async () => {
