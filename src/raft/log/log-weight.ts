@@ -63,7 +63,19 @@ export function bytesBetween(weight: LogWeight, from: LogIndex, to: LogIndex): n
   return from >= to ? 0 : bytesUpTo(weight, to) - bytesUpTo(weight, from);
 }
 
-function bytesUpTo(weight: LogWeight, index: LogIndex): number {
+/**
+ * An upper bound of `bytesBetween`. That one is an estimate, and far too low for large entries at the end of a log that was
+ * found at the start.
+ */
+export function bytesBetweenAtMost(weight: LogWeight, from: LogIndex, to: LogIndex): number {
+  if (from >= to) return 0;
+  const before = weight.findLast((mark) => mark.index <= from);
+  const after = weight.find((mark) => mark.index >= to);
+  return before === undefined || after === undefined ? Number.POSITIVE_INFINITY : after.bytes - before.bytes;
+}
+
+/** The position of the end of an entry, in bytes from an arbitrary origin. Compaction does not move it. */
+export function bytesUpTo(weight: LogWeight, index: LogIndex): number {
   let [low, high] = [0, weight.length];
   while (low < high) {
     const middle = (low + high) >>> 1;

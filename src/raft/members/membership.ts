@@ -3,6 +3,7 @@
  * Members come and go (§6, dissertation §4): what an applied change does, and what a leader changes by itself.
  */
 
+import { bytesBetweenAtMost } from "../log/log-weight.ts";
 import type { ProposalRefusal } from "../message.ts";
 import { note } from "../note.ts";
 import { appendConfiguration, appendNoop } from "../replication/append-own.ts";
@@ -16,8 +17,9 @@ import type { Configuration, ConfigurationChange, ConfigurationStep, LogIndex, N
 import { changed, incarnationOf, isJoint, isVoter, memberIds, refusalOf } from "./configuration.ts";
 import { nextLevel } from "./level.ts";
 
-/** A learner that is at most this many entries behind the commit index has caught up. */
+/** A learner has caught up when it is within both bounds of the commit index: as a voter, it may delay commits by that much. */
 const catchUpEntriesMax = 1000;
+const catchUpBytesMax = 2 * 1024 * 1024;
 
 /** An entry that changes members is applied: from now on its configuration counts. */
 export function onConfigurationApplied(state: RaftState, change: ConfigurationChange): void {
@@ -117,11 +119,12 @@ function nextPromotion(state: RaftState): ConfigurationStep | null {
   return null;
 }
 
-function hasCaughtUp(state: RaftState, progress: Progress): boolean {
+function hasCaughtUp({ log }: RaftState, progress: Progress): boolean {
   return (
     progress.kind === "replicate" &&
     progress.recentActive &&
-    progress.matchIndex + catchUpEntriesMax >= state.log.commitIndex
+    progress.matchIndex + catchUpEntriesMax >= log.commitIndex &&
+    bytesBetweenAtMost(log.weight, progress.matchIndex, log.commitIndex) <= catchUpBytesMax
   );
 }
 

@@ -10,6 +10,7 @@
 
 import { appliableIndex } from "../log/log.ts";
 import { bytesBetween } from "../log/log-weight.ts";
+import { isVoter } from "../members/configuration.ts";
 import type { RaftState } from "../state.ts";
 import type { LogIndex, NodeId } from "../types.ts";
 import { sendAfterWrite } from "./send.ts";
@@ -55,14 +56,24 @@ export function acknowledgeRest(state: RaftState): void {
  * Only what is known to be committed counts: the state machine gets there by itself, whatever the leader hears. So nobody
  * waits for an answer that waits for them.
  *
- * And only entries of this term do. A new leader knows what is committed, and can grant reads, only when a quorum has all that
- * came before (§8). That must not take as long as a state machine that lags, or stands still.
+ * On a voter, only entries of this term do. A new leader knows what is committed, and can grant reads, only when a quorum has
+ * all that came before (§8). That must not take as long as a state machine that lags, or stands still. On a learner all terms
+ * count, so that it is not promoted with a long backlog to apply.
  */
-function isStateBehind({ currentTerm, log, options }: RaftState): boolean {
+function isStateBehind(state: RaftState): boolean {
+  const { currentTerm, log, options } = state;
+  const isBehind = (from: LogIndex): boolean =>
+    bytesBetween(log.weight, from, appliableIndex(log)) > options.unappliedBytesMax;
+  if (!isBehind(log.appliedIndex)) return false;
+  if (!mayBeVoter(state)) return true;
   const run = log.runs.at(-1);
-  if (run?.term !== currentTerm) return false;
-  const from = Math.max(log.appliedIndex, run.firstIndex - 1);
-  return bytesBetween(log.weight, from, appliableIndex(log)) > options.unappliedBytesMax;
+  return run?.term === currentTerm && isBehind(run.firstIndex - 1);
+}
+
+/** The leader may count this node as a voter before its promotion is applied here, or found by the scan at the start. */
+function mayBeVoter({ id, configuration, log, bootScan }: RaftState): boolean {
+  if (isVoter(configuration, id) || bootScan !== null) return true;
+  return log.changes.some(({ change }) => change.steps.some((step) => step.kind === "addVoter" && step.nodeId === id));
 }
 
 function tell(state: RaftState, to: NodeId, matchIndex: LogIndex): void {

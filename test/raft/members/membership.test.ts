@@ -1,8 +1,10 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
+import { createWeight } from "../../../src/raft/log/log-weight.ts";
 import { changeByItself, onConfigurationApplied, recounted } from "../../../src/raft/members/membership.ts";
 import { isRemoved } from "../../../src/raft/members/removal.ts";
 import { progressOfMember } from "../../../src/raft/replication/commit.ts";
+import { becomeFollower } from "../../../src/raft/role.ts";
 import type { Member } from "../../../src/raft/types.ts";
 import { CoreCluster } from "../../support/core-cluster.ts";
 import { type CoreNode, configurationOf, memberOf } from "../../support/core-node.ts";
@@ -117,6 +119,60 @@ describe("a learner that is meant to vote", () => {
     ]);
     changeByItself(a.state);
     expect(a.state.log.lastIndex, "one change at a time").to.equal(2001);
+  });
+
+  it("is not promoted while it lacks more than 2 MiB, however few entries that is", () => {
+    const a = withLearner("voter");
+    const progress = progressOfMember(a.state, "b") ?? {};
+    const proposal = { kind: "commands", commands: [new Uint8Array(1_000_000)] } as const;
+    for (let count = 0; count < 5; count += 1) a.step({ kind: "propose", proposalId: 1, proposal });
+    a.collect();
+    a.persist();
+    expect(a.state.log.commitIndex).to.equal(2005);
+    Object.assign(progress, { matchIndex: 2002, nextIndex: 2003 });
+    changeByItself(a.state);
+    expect(a.state.log.lastIndex).to.equal(2005);
+    Object.assign(progress, { matchIndex: 2003, nextIndex: 2004 });
+    changeByItself(a.state);
+    expect(a.state.log.lastIndex).to.equal(2006);
+  });
+
+  it("is not promoted within a large log that the leader found at its start: the sizes of its entries are unknown", () => {
+    const a = withLearner("voter");
+    const progress = progressOfMember(a.state, "b") ?? {};
+    Object.assign(a.state.log, { weight: createWeight(0, 2000, 100_000_000) });
+    Object.assign(progress, { matchIndex: 1990, nextIndex: 1991 });
+    changeByItself(a.state);
+    expect(a.state.log.lastIndex).to.equal(2000);
+    Object.assign(progress, { matchIndex: 2000, nextIndex: 2001 });
+    changeByItself(a.state);
+    expect(a.state.log.lastIndex).to.equal(2001);
+  });
+
+  it("is not promoted before it has applied a long log of an earlier term", () => {
+    const cluster = new CoreCluster(["a"]);
+    const a = cluster.elect("a");
+    for (let count = 0; count < 24; count += 1) {
+      cluster.propose("a", "x".repeat(1_000_000));
+      cluster.settle();
+    }
+    becomeFollower(a.state, a.state.currentTerm, null);
+    // One entry per read, as the byte limit of a real log allows.
+    const read = a.read.bind(a);
+    a.read = () => {
+      a.reads = a.reads.map((range) => ({ ...range, to: range.from + 1 }));
+      return read();
+    };
+    cluster.tick(3);
+    expect(a.state).to.include({ role: "leader", currentTerm: 2 });
+    const b = cluster.add("b", configurationOf(["a"]));
+    b.executes = false;
+    cluster.change("a", { steps: [{ kind: "addLearner", nodeId: "b", member: memberOf("b") }], transition: "auto" });
+    cluster.tick(20);
+    expect(a.state.configuration).to.deep.include({ voters: ["a"], learners: ["b"] });
+    b.executes = true;
+    cluster.tick(5);
+    expect(a.state.configuration.voters).to.deep.equal(["a", "b"]);
   });
 
   for (const [what, hinder] of [
