@@ -128,6 +128,7 @@ function enterTerm(state: RaftState, term: Term): void {
   state.uncommittedBytes = 0;
   state.pace = noPace();
   state.stall = noStall();
+  state.throttle = null;
   dropLease(state);
 }
 

@@ -15,6 +15,7 @@ import { createLease, type Lease } from "./reads/lease.ts";
 import { type Acknowledged, noneAcknowledged } from "./replication/acknowledge.ts";
 import { type AppendPace, noPace } from "./replication/commit-notice.ts";
 import type { Progress } from "./replication/progress.ts";
+import type { Throttle } from "./replication/throttle.ts";
 import { createWitness, firstInquiry, type Inquiry } from "./set-back/inquiry-state.ts";
 import type { Start, Witnessed } from "./set-back/witness.ts";
 import type {
@@ -223,6 +224,8 @@ export interface RaftState {
   ticksSinceElected: number;
   pace: AppendPace;
   stall: Stall;
+  /** Null unless this node leads and a voter lags. */
+  throttle: Throttle | null;
   /** Null without leases. */
   readonly lease: Lease | null;
 
@@ -313,6 +316,7 @@ export function createRaft(options: RaftOptions, boot: RaftBoot): RaftState {
     ticksSinceElected: 0,
     pace: noPace(),
     stall: noStall(),
+    throttle: null,
     lease: createLease(options, currentTerm),
     // A directory that holds nothing knows nobody to ask.
     inquiry: boot.witness === undefined || currentTerm === 0 ? null : firstInquiry(options.id, boot),

@@ -10,11 +10,12 @@ import { quorumVote } from "./members/quorum.ts";
 import { note } from "./note.ts";
 import { beginLeaseRound, isVoteBound } from "./reads/lease.ts";
 import { beginReadRound, tickReads } from "./reads/read-index.ts";
-import { progressOfMember } from "./replication/commit.ts";
+import { advanceCommit, progressOfMember } from "./replication/commit.ts";
 import { tickPace } from "./replication/commit-notice.ts";
 import { broadcastHeartbeat, hastenHeartbeat, isHeartbeatDue } from "./replication/heartbeat-request.ts";
 import { tickStall } from "./replication/stall.ts";
 import { forgetSpares } from "./replication/thrift.ts";
+import { tickThrottle } from "./replication/throttle.ts";
 import { becomeFollower, expectNewLeader } from "./role.ts";
 import { continueInquiry, tickInquiry } from "./set-back/inquiry.ts";
 import { tickWitness } from "./set-back/witness.ts";
@@ -83,6 +84,7 @@ function tickLeader(state: RaftState): void {
     // The target of a transfer has had its time (dissertation §3.10).
     state.transferee = null;
   }
+  if (tickThrottle(state)) advanceCommit(state);
   tickStall(state);
   changeByItself(state);
   if (state.progress.length === 0 || !isHeartbeatDue(state)) return;

@@ -11,6 +11,7 @@ import type { RaftState } from "../state.ts";
 import type { LogIndex, NodeId } from "../types.ts";
 import { noticeDue } from "./commit-notice.ts";
 import { makeDue, type Progress } from "./progress.ts";
+import { chargeCommit, isCommitDelayed } from "./throttle.ts";
 
 /**
  * Commits what a quorum holds durably, provided that it ends in the leader's own term: entries of older
@@ -21,7 +22,9 @@ export function advanceCommit(state: RaftState): boolean {
   const { log, configuration } = state;
   const index = quorumReached(configuration, (nodeId) => progressOfMember(state, nodeId)?.matchIndex);
   if (index <= log.commitIndex || termAt(log, index) !== state.currentTerm) return false;
+  if (isCommitDelayed(state)) return false;
   log.commitIndex = index;
+  chargeCommit(state);
   const isEager = state.options.commitNotice === "eager";
   for (const progress of state.progress) {
     progress.isSpare = progress.matchIndex < index;

@@ -1,0 +1,123 @@
+/**
+ * @module
+ * Slowing writers so that a lagging voter can catch up (docs/architecture/snapshots.md).
+ *
+ * Writers that never pause write as fast as the leader applies. A voter with the same hardware applies no faster, so it keeps
+ * whatever lag it has. The leader therefore measures both rates, and limits how fast its commit index advances. To Raft, that
+ * is a delayed acknowledgement: no proposal is rejected or reordered, and reads do not wait.
+ */
+
+import { bytesBetween, bytesUpTo } from "../log/log-weight.ts";
+import { isVoter } from "../members/configuration.ts";
+import { note } from "../note.ts";
+import type { RaftState } from "../state.ts";
+import type { NodeId } from "../types.ts";
+import type { Progress } from "./progress.ts";
+
+/** Rates are compared over windows of this length. */
+const windowMs = 3_000;
+/** The share of their rate that writers keep. It is above one half because the measured rate is inexact. */
+const writerShare = 0.6;
+/** After this many limited windows, one without a limit measures the writers' rate again. */
+const limitedWindowsMax = 4;
+/** The longest that one commit is delayed. */
+const delayMsMax = 1_000;
+
+/** The current window. Positions are offsets in the log, in bytes (`bytesUpTo`). */
+export interface Throttle {
+  ticks: number;
+  /** The position of the commit index when the window started. */
+  readonly commitPosition: number;
+  /** The position of each lagging voter's match index when the window started. */
+  readonly matchPositions: ReadonlyMap<NodeId, number>;
+  /** Null in a window that only measures. */
+  readonly limit: CommitLimit | null;
+}
+
+/** A token bucket. */
+interface CommitLimit {
+  readonly bytesPerTick: number;
+  /** Commits wait while this is not positive. */
+  creditBytes: number;
+  /** The position up to which commits are paid for. */
+  chargedPosition: number;
+  /** Including the current window. */
+  windowsLeft: number;
+}
+
+/** Must the commit index wait for a later tick? A change of members or of the leader never waits. */
+export function isCommitDelayed({ throttle, log, transferee, pendingConfigurationIndex }: RaftState): boolean {
+  if (throttle === null || throttle.limit === null || throttle.limit.creditBytes > 0) return false;
+  return transferee === null && pendingConfigurationIndex <= log.commitIndex;
+}
+
+/** Charges what was committed since the last call to the limit. */
+export function chargeCommit({ throttle, log, options }: RaftState): void {
+  if (throttle === null || throttle.limit === null) return;
+  const { limit } = throttle;
+  const debtMax = limit.bytesPerTick * (Math.ceil(delayMsMax / options.tickMs) - 1);
+  const position = bytesUpTo(log.weight, log.commitIndex);
+  limit.creditBytes = Math.max(-debtMax, limit.creditBytes - (position - limit.chargedPosition));
+  limit.chargedPosition = position;
+}
+
+/** On a leader, once per tick. Returns true if commits were limited, so that a delayed one may be due. */
+export function tickThrottle(state: RaftState): boolean {
+  const { throttle } = state;
+  state.throttle = throttle === null ? startWindow(state, null) : advanceWindow(state, throttle);
+  return throttle !== null && throttle.limit !== null;
+}
+
+/** Null if no voter lags. */
+function startWindow(state: RaftState, limit: CommitLimit | null): Throttle | null {
+  const { log, options } = state;
+  // Less than a full replication window behind is normal under load. A voter that is being helped is helped all the way.
+  const voters = laggingVoters(state, limit === null ? options.inflightBytesMax : options.appendBytesMax);
+  if (voters.length === 0) return null;
+  const matchPositions = new Map(voters.map(({ id, matchIndex }) => [id, bytesUpTo(log.weight, matchIndex)]));
+  return { ticks: 0, commitPosition: bytesUpTo(log.weight, log.commitIndex), matchPositions, limit };
+}
+
+function advanceWindow(state: RaftState, throttle: Throttle): Throttle | null {
+  const { log, options } = state;
+  const { limit, matchPositions } = throttle;
+  const voters = laggingVoters(state, options.appendBytesMax).filter(({ id }) => matchPositions.has(id));
+  if (voters.length === 0) return null;
+  throttle.ticks += 1;
+  if (limit !== null) limit.creditBytes += limit.bytesPerTick;
+  if (throttle.ticks * options.tickMs < windowMs) return throttle;
+
+  const position = bytesUpTo(log.weight, log.commitIndex);
+  const written = position - throttle.commitPosition;
+  const acknowledged = Math.max(
+    ...voters.map(({ id, matchIndex }) => bytesUpTo(log.weight, matchIndex) - (matchPositions.get(id) ?? 0)),
+  );
+  if (limit !== null) {
+    limit.windowsLeft -= 1;
+    return startWindow(state, acknowledged > written && limit.windowsLeft > 0 ? limit : null);
+  }
+  // No limit for a voter that would not gain under it, or that gains fast enough without it.
+  const allowed = writerShare * Math.max(written, acknowledged);
+  if (allowed >= Math.min(written, acknowledged)) return startWindow(state, null);
+  const bytesPerTick = allowed / throttle.ticks;
+  note(state, `limits commits to ${Math.round(bytesPerTick)} bytes per tick: a lagging voter is catching up`);
+  return startWindow(state, {
+    bytesPerTick,
+    creditBytes: bytesPerTick,
+    chargedPosition: position,
+    windowsLeft: limitedWindowsMax,
+  });
+}
+
+/** The responsive voters that are catching up from the log, and lack more than `lagBytes` of what is committed. */
+function laggingVoters({ id, configuration, log, progress }: RaftState, lagBytes: number): Progress[] {
+  return progress.filter(
+    (member) =>
+      member.id !== id &&
+      member.kind === "replicate" &&
+      member.recentActive &&
+      member.matchIndex >= log.startIndex &&
+      isVoter(configuration, member.id) &&
+      bytesBetween(log.weight, member.matchIndex, log.commitIndex) > lagBytes,
+  );
+}
