@@ -6,6 +6,7 @@
 import type { BalsaError } from "../errors/balsa-error.ts";
 import type { ErrorCode } from "../errors/codes.ts";
 import type { Exchange } from "./exchange.ts";
+import { clusterIdHeader, type KnownCluster } from "./known-cluster.ts";
 import type { WriteNames, WriteSession } from "./write-names.ts";
 
 /** What every call of the client takes. */
@@ -55,6 +56,12 @@ export interface Call extends CallOptions {
   readonly names?: WriteNames | undefined;
   /** Waited for before the call is sent, though not for all of its time. */
   readonly follows?: Promise<unknown> | undefined;
+  /** The only cluster in which the call has a meaning. Once that is replaced, the call fails with `COMPACTED`. */
+  readonly cluster?: KnownCluster | undefined;
+  /** The revision that the node must have applied before it reads. */
+  readonly minRevision?: number | undefined;
+  /** Whether the node must also have applied the newest revision that the client has seen in the current cluster. */
+  readonly isMonotonic?: boolean | undefined;
 }
 
 export const read: Repetition = { kind: "read" };
@@ -125,6 +132,20 @@ const outcomesOfCommands: ReadonlySet<ErrorCode> = new Set([
 /** Whether this refusal also settles an earlier attempt of which nothing is known. */
 export function settles({ kind }: Repetition, error: BalsaError): boolean {
   return kind === "read" || ((kind === "keyed" || kind === "numbered") && outcomesOfCommands.has(error.code));
+}
+
+/**
+ * The headers that name the revision and the cluster which an attempt relies on. With the id, another cluster rejects the
+ * request at once: it neither waits for a foreign revision nor touches a lease that has the same id.
+ */
+export function expectationFields(call: Call, current: KnownCluster): Readonly<Record<string, string>> {
+  const seen = call.isMonotonic === true ? current.revision : 0;
+  const minRevision = Math.max(call.minRevision ?? 0, seen);
+  const id = call.cluster?.id ?? (seen > 0 ? current.id : undefined);
+  const fields: Record<string, string> = {};
+  if (minRevision > 0) fields["balsa-min-revision"] = String(minRevision);
+  if (id !== undefined) fields[clusterIdHeader] = id;
+  return fields;
 }
 
 /** What tells the cluster which write it is. */

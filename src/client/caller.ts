@@ -4,12 +4,23 @@
  */
 
 import { BalsaError } from "../errors/balsa-error.ts";
+import { messageOf } from "../errors/caught.ts";
 import { errorOf } from "./answer.ts";
-import { after, type Call, freshKey, mayRepeat, nameFields, type Repetition, settles } from "./call.ts";
+import {
+  after,
+  type Call,
+  expectationFields,
+  freshKey,
+  mayRepeat,
+  nameFields,
+  type Repetition,
+  settles,
+} from "./call.ts";
 import { OptionError } from "./check/option-error.ts";
 import { shown } from "./check/refusal.ts";
 import type { Endpoints } from "./endpoints.ts";
 import { type Answer, type Exchange, ExchangeError, exchange, type OpenAnswer, openExchange } from "./exchange.ts";
+import { ClusterTracker, type KnownCluster } from "./known-cluster.ts";
 import { Places } from "./places.ts";
 import { pause } from "./timer.ts";
 import type { Transport } from "./transport.ts";
@@ -38,6 +49,7 @@ const pauseMsMax = 1_000;
 type Send<A> = (transport: Transport, asked: Exchange) => Promise<A>;
 
 export class Caller {
+  readonly clusters: ClusterTracker = new ClusterTracker();
   readonly #endpoints: Endpoints;
   readonly #timeoutMs: number;
   readonly #roundsMax: number;
@@ -112,7 +124,7 @@ export class Caller {
   async #repeat<A extends Answer | OpenAnswer>(call: Call, deadline: number, send: Send<A>): Promise<A> {
     const { first, count } = this.#endpoints;
     const failures = new Failures();
-    let { repetition } = call;
+    let { repetition, cluster } = call;
     let pauseMs = 0;
     for (let attempt = 0; attempt < count * this.#roundsMax; attempt++) {
       const leftMs = Math.ceil(deadline - performance.now() - pauseMs);
@@ -120,8 +132,21 @@ export class Caller {
       if (pauseMs > 0) await pause(pauseMs, call.signal, call);
       const repeats = count > 1 && repetition.kind !== "once";
       const shareMs = repeats ? Math.max(Math.ceil(leftMs / 2), Math.min(leftMs, shareMsMin)) : leftMs;
-      const ended = await this.#try(first + attempt, { ...call, repetition }, { shareMs, leftMs }, send);
+      if (cluster?.replaced.aborted === true) throw replacedError(call, cluster, failures.doubt);
+      const sentTo = this.clusters.current;
+      const ended = await this.#try(first + attempt, { ...call, repetition, cluster }, { shareMs, leftMs }, send);
       const { answer, error } = ended;
+      if (answer !== undefined && cluster?.isForeign(answer) === true) {
+        if ("close" in answer) answer.close();
+        const mayBeApplied = repetition.kind !== "read" && error?.outcome !== "not-applied";
+        throw replacedError(call, cluster, failures.doubt, mayBeApplied);
+      }
+      if (call.isMonotonic === true && error !== undefined && sentTo.replaced.aborted) {
+        // The read asked for a revision of the earlier cluster. It starts over without that.
+        attempt -= 1;
+        pauseMs = 0;
+        continue;
+      }
       const isForgotten = hasSessionEnded(repetition, error);
       // Nobody can say any more what became of the earlier attempt.
       if (isForgotten && failures.doubt !== undefined && error?.code === "SESSION_EXPIRED") throw failures.doubt;
@@ -134,6 +159,9 @@ export class Caller {
       }
       if (error === undefined || !mayRepeat(repetition, error)) return settled(ended, repetition, failures.doubt);
       failures.add(error, { answered: answer !== undefined, doubtful: repetition.kind !== "read" });
+      // Only the cluster that may have applied the write can recognize a repeat. A restored one would apply it again.
+      if (failures.doubt !== undefined && repetition.kind !== "idempotent")
+        cluster ??= answer === undefined ? sentTo : this.clusters.of(answer);
       repetition = after(repetition, error, failures.doubt !== undefined);
       const roundEnds = (attempt + 1) % count === 0;
       pauseMs = roundEnds ? pauseAfter((attempt + 1) / count, answer) : 0;
@@ -147,7 +175,9 @@ export class Caller {
 
   async #try<A extends Answer | OpenAnswer>(index: number, call: Call, times: Times, send: Send<A>): Promise<Ended<A>> {
     try {
+      const sentTo = this.clusters.current;
       const answer = await this.#attempt(this.#endpoints.at(index), call, times, send);
+      this.clusters.observe(answer, sentTo);
       const error = answer.status >= 400 && "body" in answer ? errorOf(answer) : undefined;
       if (error === undefined || !mayRepeat(call.repetition, error)) this.#endpoints.prefer(index);
       return { kind: "answered", answer, error };
@@ -178,11 +208,12 @@ export class Caller {
     const { method, path, headers, body, repetition, signal, background } = call;
     signal?.throwIfAborted();
     const credentials = this.#endpoints.knows(endpoint) ? this.#credentials : {};
+    const expected = expectationFields(call, this.clusters.current);
     const asked: Exchange = {
       method,
       endpoint,
       path,
-      headers: { ...headers, ...credentials, ...nameFields(repetition), "balsa-timeout": `${shareMs}ms` },
+      headers: { ...headers, ...credentials, ...expected, ...nameFields(repetition), "balsa-timeout": `${shareMs}ms` },
       body,
       timeoutMs: leftMs + graceMs,
       headTimeoutMs: shareMs + graceMs,
@@ -219,6 +250,14 @@ function hasSessionEnded(repetition: Repetition, error: BalsaError | undefined):
   if (error?.code !== "SESSION_EXPIRED" && error?.code !== "TOO_STALE") return false;
   repetition.session.end();
   return true;
+}
+
+/** The error of a call whose cluster was replaced. Throws the reason of the call's signal, which the change may have fired. */
+function replacedError(call: Call, cluster: KnownCluster, doubt?: BalsaError, mayBeApplied = false): BalsaError {
+  call.signal?.throwIfAborted();
+  const why = messageOf(cluster.replaced.reason);
+  if (doubt !== undefined) return new BalsaError(doubt.code, `${doubt.message}; then ${why}`, "unknown");
+  return new BalsaError("COMPACTED", why, mayBeApplied ? "unknown" : "not-applied");
 }
 
 /** What a call ends with that is not sent again; `doubt` is why an earlier attempt may have been applied. */

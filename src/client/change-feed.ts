@@ -12,6 +12,7 @@ import { named } from "./check/refusal.ts";
 import { type ClusterLink, expectStatus, storeRevisionOf } from "./cluster-link.ts";
 import { EventStreamReader, type StreamEvent } from "./event-stream.ts";
 import type { OpenAnswer } from "./exchange.ts";
+import type { KnownCluster } from "./known-cluster.ts";
 import { linesOf } from "./lines.ts";
 import { pause, startBackgroundTimer } from "./timer.ts";
 import { Place } from "./watch-place.ts";
@@ -52,6 +53,8 @@ export class ChangeFeed {
   readonly #place: Place;
   readonly #ending = new AbortController();
   #unlink: () => void = () => undefined;
+  /** The cluster whose revisions `#place` counts; undefined until the feed has a place. */
+  #cluster: KnownCluster | undefined;
   readonly #buffer: { readonly change: Change; readonly length: number }[] = [];
   #bufferedLength = 0;
   #onRoom: (() => void) | undefined;
@@ -108,7 +111,16 @@ export class ChangeFeed {
     if (this.#end !== undefined) return;
     // Writes of this client wait for its start: what is put after the call is not lost.
     if (since === undefined) this.#link.writesFollow(this.started);
+    else this.#bindTo(this.#link.cluster);
     this.#run(path).catch((cause: unknown) => this.#fail(cause));
+  }
+
+  /** The feed ends with `COMPACTED` when this cluster is replaced, whichever call of the client notices that. */
+  #bindTo(cluster: KnownCluster): void {
+    this.#cluster = cluster;
+    const { replaced } = cluster;
+    const unlink = onAbort(replaced, () => this.#fail(replaced.reason));
+    onAbort(this.#ending.signal, unlink);
   }
 
   #fail(cause: unknown): void {
@@ -120,6 +132,7 @@ export class ChangeFeed {
     let failures = 0;
     let servedMs = performance.now();
     while (this.#end === undefined) {
+      let wasServed = false;
       try {
         const stream = await this.#open(path);
         try {
@@ -128,6 +141,7 @@ export class ChangeFeed {
             // More may have come together with what the last taker was given.
             if (this.#end !== undefined) return;
             failures = 0;
+            wasServed = true;
             this.#onEvent(event);
             if (this.#isFull) await this.#room(stream);
             servedMs = performance.now();
@@ -139,7 +153,9 @@ export class ChangeFeed {
       } catch (cause) {
         if (cause instanceof BalsaError && (this.#link.closed || !isPassing(cause))) throw cause;
         if (this.#link.closed) throw new BalsaError("CONNECTION_LOST", "this client is closed");
-        if (performance.now() - servedMs > (this.#options.patienceMs ?? Number.POSITIVE_INFINITY)) throw lossOf(cause);
+        // A node cuts the stream of a revoked token without a reason. Only the next request gets the 401.
+        const { patienceMs = Number.POSITIVE_INFINITY } = this.#options;
+        if (!wasServed && performance.now() - servedMs > patienceMs) throw lossOf(cause);
       }
       const pauseMs = Math.min(pauseMsMin * 2 ** failures, pauseMsMax) * (1 - Math.random() / 2);
       failures += 1;
@@ -151,13 +167,16 @@ export class ChangeFeed {
     const headers: Record<string, string> = { accept: "text/event-stream" };
     if (this.#place.id !== undefined) headers["last-event-id"] = this.#place.id;
     const { signal } = this.#ending;
-    const answer = await this.#link.openAs({ method: "GET", path, headers, signal, background: true });
+    const cluster = this.#cluster;
+    const answer = await this.#link.openAs({ method: "GET", path, headers, signal, cluster, background: true });
     if (!("chunks" in answer)) {
       expectStatus(answer, 200);
       throw new BalsaError("INTERNAL", "the node answered a watch with nothing");
     }
     try {
       this.#place.begin(storeRevisionOf(answer));
+      if (cluster === undefined) this.#bindTo(this.#link.clusterOf(answer));
+      signal.throwIfAborted();
     } catch (cause) {
       answer.close();
       throw cause;

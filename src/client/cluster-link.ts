@@ -10,6 +10,7 @@ import { bytesOf } from "./bytes.ts";
 import { type Call, type CallOptions, once, type Repetition, read, type WriteOptions } from "./call.ts";
 import type { Caller } from "./caller.ts";
 import type { Answer, OpenAnswer } from "./exchange.ts";
+import type { KnownCluster } from "./known-cluster.ts";
 import { levelPairs, queryOf, type ReadOptions } from "./range.ts";
 import { pause } from "./timer.ts";
 import { WriteNames } from "./write-names.ts";
@@ -24,8 +25,6 @@ export interface LinkOptions {
 const followMsMax = 1_000;
 
 export class ClusterLink {
-  /** The newest store revision of all answers; 0 before the first. */
-  revision = 0;
   readonly #caller: Caller;
   readonly #options: LinkOptions;
   readonly #names: WriteNames | undefined;
@@ -43,16 +42,23 @@ export class ClusterLink {
     return this.#caller.closed;
   }
 
+  /** The cluster that responded last. */
+  get cluster(): KnownCluster {
+    return this.#caller.clusters.current;
+  }
+
+  clusterOf(answer: Answer | OpenAnswer): KnownCluster {
+    return this.#caller.clusters.of(answer);
+  }
+
   /** The answer, whatever its status. `path` is without the level. */
-  async read(path: string, pairs: readonly string[], options: ReadOptions, headers: Headers = {}): Promise<Answer> {
-    return this.#seen(await this.#caller.call(this.#readCall(path, pairs, options, headers)));
+  async read(path: string, pairs: readonly string[], options: ReadOptions, more: ReadExtras = {}): Promise<Answer> {
+    return this.#seen(await this.#caller.call(this.#readCall(path, pairs, options, more)));
   }
 
   /** A read that takes no level. */
   async get(path: string, { signal, timeoutMs }: CallOptions): Promise<Answer> {
-    const minRevision = this.minRevision({});
-    const headers: Headers = minRevision === 0 ? {} : { "balsa-min-revision": String(minRevision) };
-    return await this.ask({ method: "GET", path, headers, signal, timeoutMs });
+    return await this.ask({ method: "GET", path, ...this.freshness({}), signal, timeoutMs });
   }
 
   /** As `read`, and a success is left open. */
@@ -60,9 +66,9 @@ export class ClusterLink {
     path: string,
     pairs: readonly string[],
     options: ReadOptions,
-    headers: Headers = {},
+    more: ReadExtras = {},
   ): Promise<Answer | OpenAnswer> {
-    return this.#seen(await this.#caller.open(this.#readCall(path, pairs, options, headers)));
+    return this.#seen(await this.#caller.open(this.#readCall(path, pairs, options, more)));
   }
 
   /** A call that changes nothing, as it is. */
@@ -112,29 +118,27 @@ export class ClusterLink {
     return this.#seen(await this.#caller.call(call));
   }
 
-  /** What a read may not be older than; 0 when any will do. */
-  minRevision({ minRevision = 0, revision }: Pick<ReadOptions, "minRevision" | "revision">): number {
+  /** What a read may not be older than. */
+  freshness({ minRevision, revision }: ReadOptions): Pick<Call, "minRevision" | "isMonotonic"> {
     // What was at a revision does not change any more.
-    const seen = this.#options.session && revision === undefined ? this.revision : 0;
-    return Math.max(minRevision, seen);
+    return { minRevision, isMonotonic: this.#options.session && revision === undefined };
   }
 
-  #readCall(path: string, pairs: readonly string[], options: ReadOptions, headers: Headers): Call {
+  #readCall(path: string, pairs: readonly string[], options: ReadOptions, more: ReadExtras): Call {
     const { signal, timeoutMs } = options;
-    const minRevision = this.minRevision(options);
-    const fields = minRevision === 0 ? headers : { ...headers, "balsa-min-revision": String(minRevision) };
     const full = queryOf(path, [...pairs, ...levelPairs(options)]);
-    return { method: "GET", path: full, headers: fields, repetition: read, signal, timeoutMs };
+    return { method: "GET", path: full, ...more, ...this.freshness(options), repetition: read, signal, timeoutMs };
   }
 
   #seen<A extends Answer | OpenAnswer>(answer: A): A {
     const text = answer.headers.get("balsa-revision");
-    if (text !== undefined && /^\d{1,15}$/.test(text)) this.revision = Math.max(this.revision, Number(text));
+    const cluster = this.clusterOf(answer);
+    if (text !== undefined && /^\d{1,15}$/.test(text)) cluster.revision = Math.max(cluster.revision, Number(text));
     return answer;
   }
 }
 
-type Headers = Readonly<Record<string, string>>;
+type ReadExtras = Pick<Call, "headers" | "cluster">;
 
 export function jsonBody(value: unknown): Uint8Array {
   return bytesOf(JSON.stringify(value));

@@ -7,7 +7,7 @@ import type { KeyLike } from "./bytes.ts";
 import { checkQueueOptions } from "./check/call-options.ts";
 import { about } from "./check/refusal.ts";
 import type { ClusterLink } from "./cluster-link.ts";
-import { type HeldPlace, heldCompare } from "./held-place.ts";
+import { type HeldPlace, heldCompare, putPlace } from "./held-place.ts";
 import type { Item } from "./item.ts";
 import { lineOf, type QueueOptions, standInLine } from "./queue.ts";
 import type { StoreClient } from "./store-client.ts";
@@ -33,15 +33,15 @@ export class Leadership implements AsyncDisposable {
   readonly key: string;
   /** The fencing revision: higher with every leader. */
   readonly fence: number;
-  readonly #client: StoreClient;
+  readonly #link: ClusterLink;
   readonly #held: HeldPlace;
   #modRevision: number;
 
-  constructor(client: StoreClient, name: string, held: HeldPlace) {
+  constructor(link: ClusterLink, name: string, held: HeldPlace) {
     this.name = name;
     this.key = held.place.key;
     this.fence = held.place.fence;
-    this.#client = client;
+    this.#link = link;
     this.#held = held;
     this.#modRevision = held.place.fence;
   }
@@ -58,8 +58,10 @@ export class Leadership implements AsyncDisposable {
 
   /** Changes what others learn of the leader. `PRECONDITION_FAILED` or `LEASE_NOT_FOUND` when it leads no more. */
   async proclaim(value: KeyLike): Promise<void> {
-    const options = { condition: { modRevision: this.#modRevision }, lease: this.#held.place.lease.id };
-    this.#modRevision = (await this.#client.put(this.key, value, options)).modRevision;
+    const options = { condition: { modRevision: this.#modRevision } };
+    this.#modRevision = await about("proclaim", this.name, () =>
+      putPlace(this.#link, this.#held.place, value, options),
+    );
   }
 
   /** Resolves when the next candidate may lead. */
@@ -83,7 +85,7 @@ export async function elect(
     const line = lineOf("election", name);
     checkQueueOptions("elect", options);
     const place = await standInLine(client, link, line, options.value ?? "", options);
-    return new Leadership(client, name, place);
+    return new Leadership(link, name, place);
   });
 }
 

@@ -5,13 +5,18 @@
 
 import { BalsaError } from "../errors/balsa-error.ts";
 import { isError } from "../errors/caught.ts";
+import { clusterIdHeader } from "./known-cluster.ts";
 import { type Transport, type TransportAnswer, TransportError, type TransportRequest, wordsOf } from "./transport.ts";
 
 export class FetchTransport implements Transport {
   readonly protocols = ["http:", "https:"] as const;
+  /** Origins that know `Balsa-Cluster-Id`. A node of an older release would fail a browser's preflight for it. */
+  readonly #originsWithId = new Set<string>();
 
   async request(asked: TransportRequest): Promise<TransportAnswer> {
-    const { method, endpoint, path, headers, body, ending } = asked;
+    const { method, endpoint, path, body, ending } = asked;
+    const headers = { ...asked.headers };
+    if (!this.#originsWithId.has(endpoint.origin)) delete headers[clusterIdHeader];
     const aborting = new AbortController();
     ending.onEnd(() => aborting.abort(ending.reason));
     if (typeof fetch !== "function")
@@ -30,6 +35,8 @@ export class FetchTransport implements Transport {
     }
     if (response.type === "opaqueredirect")
       throw new BalsaError("INTERNAL", `${endpoint.origin} redirects, and a browser does not say where to`);
+    if (response.headers.has(clusterIdHeader)) this.#originsWithId.add(endpoint.origin);
+    else if (response.ok) this.#originsWithId.delete(endpoint.origin);
     return new FetchAnswer(response);
   }
 

@@ -4,13 +4,25 @@
  */
 
 import { BalsaError } from "../errors/balsa-error.ts";
+import { messageOf } from "../errors/caught.ts";
+import type { ErrorCode } from "../errors/codes.ts";
+import { onAbort } from "./abort.ts";
 import { AwaitedSignal } from "./awaited-signal.ts";
 import type { CallOptions } from "./call.ts";
-import type { GrantedLease, Leases } from "./leases.ts";
+import { withoutCall } from "./check/refusal.ts";
+import type { GrantedLease } from "./leases.ts";
 import { startBackgroundTimer, type Timer, timerMsMax } from "./timer.ts";
 
 /** Of the call that grants the lease; its signal does not end the lease later. */
 export type HoldOptions = CallOptions;
+
+/** The requests for one lease, which only the cluster that granted it accepts. */
+export interface LeaseCalls {
+  keepAlive(options: CallOptions): Promise<unknown>;
+  revoke(): Promise<void>;
+  /** Fires when that cluster is replaced. */
+  readonly replaced: AbortSignal;
+}
 
 /** Asked for so often within its TTL, so that a few failures in a row do not lose it. */
 const keepAlivesPerTtl = 4;
@@ -27,7 +39,7 @@ const keepAliveMsMax = 60_000;
 export class HeldLease implements AsyncDisposable {
   readonly id: string;
   readonly ttlMs: number;
-  readonly #leases: Leases;
+  readonly #requests: LeaseCalls;
   readonly #lost = new AwaitedSignal();
   readonly #calls = new AbortController();
   #surelyUntilMs: number;
@@ -36,18 +48,22 @@ export class HeldLease implements AsyncDisposable {
   #next: Timer | undefined;
 
   /** `fromMs`: when the request that granted it was sent, by `performance.now()`. */
-  constructor(leases: Leases, { id, ttlMs }: GrantedLease, fromMs: number) {
-    this.#leases = leases;
+  constructor(requests: LeaseCalls, { id, ttlMs }: GrantedLease, fromMs: number) {
+    this.#requests = requests;
     this.id = id;
     this.ttlMs = ttlMs;
     this.#surelyUntilMs = fromMs + ttlMs;
     this.#watchExpiry();
     this.#plan();
+    const { replaced } = requests;
+    const unlink = onAbort(replaced, () => this.#lose(messageOf(replaced.reason)));
+    onAbort(this.#calls.signal, unlink);
   }
 
   /**
-   * Fires when the lease is lost, with a BalsaError `LEASE_NOT_FOUND` as its reason; not when it is released. While the
-   * lease is held, whoever listens keeps the program running; the lease alone does not.
+   * Fires when the lease is lost; not when it is released. Its reason is a BalsaError `LEASE_NOT_FOUND`, or
+   * `UNAUTHENTICATED` if the token is no longer accepted. While the lease is held, whoever listens keeps the program
+   * running; the lease alone does not.
    */
   get lost(): AbortSignal {
     return this.#lost.signal;
@@ -64,7 +80,7 @@ export class HeldLease implements AsyncDisposable {
     this.#end();
     this.#lost.retire();
     try {
-      await this.#leases.revoke(this.id);
+      await this.#requests.revoke();
     } catch (cause) {
       // It has ended, or nobody keeps it alive any more and it will.
       if (!(cause instanceof BalsaError)) throw cause;
@@ -84,13 +100,14 @@ export class HeldLease implements AsyncDisposable {
     const fromMs = performance.now();
     const timeoutMs = Math.min(60_000, Math.max(1, Math.ceil(this.remainingMs)));
     try {
-      await this.#leases.keepAlive(this.id, { signal: this.#calls.signal, timeoutMs });
+      await this.#requests.keepAlive({ signal: this.#calls.signal, timeoutMs });
       this.#surelyUntilMs = Math.max(this.#surelyUntilMs, fromMs + this.ttlMs);
       this.#watchExpiry();
     } catch (cause) {
       if (this.#ended) return;
       if (!(cause instanceof BalsaError)) return this.#lose(`keeping it alive failed: ${String(cause)}`);
       if (cause.code === "LEASE_NOT_FOUND") return this.#lose("it has ended");
+      if (cause.code === "UNAUTHENTICATED") return this.#lose(withoutCall(cause), cause.code);
       // Anything else may pass before its time is over.
     }
     if (!this.#ended) this.#plan();
@@ -109,10 +126,10 @@ export class HeldLease implements AsyncDisposable {
     else this.#lose(`it could not be kept alive for ${this.ttlMs} ms`);
   }
 
-  #lose(why: string): void {
+  #lose(why: string, code: ErrorCode = "LEASE_NOT_FOUND"): void {
     if (this.#ended) return;
     this.#end();
-    this.#lost.fire(new BalsaError("LEASE_NOT_FOUND", `lease ${this.id} is lost: ${why}`));
+    this.#lost.fire(new BalsaError(code, `lease ${this.id} is lost: ${why}`));
   }
 
   #end(): void {

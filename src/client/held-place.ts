@@ -5,12 +5,16 @@
 
 import { BalsaError } from "../errors/balsa-error.ts";
 import { onAbort } from "./abort.ts";
+import { revisionIn } from "./answer.ts";
 import { AwaitedSignal } from "./awaited-signal.ts";
-import { keyPath, queryPair } from "./bytes.ts";
+import { type KeyLike, keyPath, queryPair } from "./bytes.ts";
 import { ChangeFeed } from "./change-feed.ts";
-import { type ClusterLink, jsonAt, storeRevisionOf } from "./cluster-link.ts";
+import { checkBytes, checkKey } from "./check/value.ts";
+import { type ClusterLink, expectStatus, jsonAt, storeRevisionOf } from "./cluster-link.ts";
 import type { HeldLease } from "./held-lease.ts";
 import { itemOf } from "./item.ts";
+import type { KnownCluster } from "./known-cluster.ts";
+import { type PutOptions, putCall } from "./put.ts";
 import { queryOf } from "./range.ts";
 import type { Compare } from "./transaction.ts";
 
@@ -20,6 +24,26 @@ export interface Place {
   /** The revision at which the key came to be: whoever comes later has a higher one. */
   readonly fence: number;
   readonly lease: HeldLease;
+  /** The cluster that granted the lease. */
+  readonly cluster: KnownCluster;
+}
+
+/** Puts the key of a place under its lease, and returns its `modRevision`. `LEASE_NOT_FOUND` in another cluster. */
+export async function putPlace(
+  link: ClusterLink,
+  { key, lease, cluster }: Omit<Place, "fence">,
+  value: KeyLike,
+  options: Pick<PutOptions, "condition" | "signal">,
+): Promise<number> {
+  checkKey(key);
+  checkBytes("the value", value);
+  try {
+    const call = { ...putCall(key, value, { ...options, lease: lease.id }), cluster };
+    return revisionIn(expectStatus(await link.write(call, options), 204), "etag");
+  } catch (cause) {
+    if (!(cause instanceof BalsaError) || cause.code !== "COMPACTED") throw cause;
+    throw new BalsaError("LEASE_NOT_FOUND", `lease ${lease.id} is lost: ${cause.message}`, cause.outcome);
+  }
 }
 
 /** That the place is still held, as a compare of a transaction. */
@@ -44,8 +68,9 @@ export class HeldPlace {
     this.#link = link;
     const { lost } = place.lease;
     this.#unlink = onAbort(lost, () => this.#lose(lost.reason));
-    this.#watchKey(since).catch(() => {
-      // Nobody can say more of the key, for want of a right or of a client that is open. The lease still counts.
+    this.#watchKey(since).catch((cause: unknown) => {
+      // After any other failure, such as a missing permission or a closed client, the lease still counts.
+      if (cause instanceof BalsaError && cause.code === "UNAUTHENTICATED") this.#giveUp(cause);
     });
   }
 
@@ -82,13 +107,19 @@ export class HeldPlace {
   async #revisionIfThere(): Promise<number | undefined> {
     const { key, fence } = this.place;
     const { signal } = this.#ending;
-    const answer = await this.#link.read(keyPath(key), [], { signal }, { accept: "application/json" });
+    const answer = await this.#link.read(keyPath(key), [], { signal }, { headers: { accept: "application/json" } });
     if (answer.status === 404) return undefined;
     return itemOf(jsonAt(answer)).createRevision === fence ? storeRevisionOf(answer) : undefined;
   }
 
   #onDeleted(): void {
-    this.#lose(new BalsaError("LEASE_NOT_FOUND", `the key ${this.place.key} was deleted: another may hold its place`));
+    this.#giveUp(
+      new BalsaError("LEASE_NOT_FOUND", `the key ${this.place.key} was deleted: another may hold its place`),
+    );
+  }
+
+  #giveUp(reason: BalsaError): void {
+    this.#lose(reason);
     this.place.lease.release().catch(() => undefined);
   }
 

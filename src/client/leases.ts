@@ -10,8 +10,10 @@ import { checkCallOptions, checkReadOptions, checkWriteOptions } from "./check/c
 import { about } from "./check/refusal.ts";
 import { checkName, ttlMsOf } from "./check/value.ts";
 import { type ClusterLink, expectStatus, jsonAt, jsonBody } from "./cluster-link.ts";
-import { HeldLease, type HoldOptions } from "./held-lease.ts";
+import type { Answer } from "./exchange.ts";
+import { HeldLease, type HoldOptions, type LeaseCalls } from "./held-lease.ts";
 import { arrayIn, numberIn, objectOf } from "./item.ts";
+import type { KnownCluster } from "./known-cluster.ts";
 import type { ReadOptions } from "./range.ts";
 
 export interface GrantedLease {
@@ -36,20 +38,28 @@ export class Leases {
 
   /** `ttl`: 1 s to a year, in milliseconds or as `"30s"`. */
   async grant(ttl: number | string, options: WriteOptions = {}): Promise<GrantedLease> {
+    return grantedOf(jsonAt(await this.#grant(ttl, options), 201));
+  }
+
+  async #grant(ttl: number | string, options: WriteOptions): Promise<Answer> {
     return await about("leases.grant", ttl, async () => {
       const body = jsonBody({ ttl: `${ttlMsOf(ttl)}ms` });
       checkWriteOptions("leases.grant", options);
-      return grantedOf(jsonAt(await this.#link.write({ method: "POST", path: "/lease", body }, options), 201));
+      return expectStatus(await this.#link.write({ method: "POST", path: "/lease", body }, options), 201);
     });
   }
 
   /** Resolves when it has its whole TTL again. */
   async keepAlive(id: string, options: CallOptions = {}): Promise<GrantedLease> {
+    return await this.#keepAlive(id, options);
+  }
+
+  async #keepAlive(id: string, options: CallOptions, cluster?: KnownCluster): Promise<GrantedLease> {
     return await about("leases.keepAlive", id, async () => {
       checkCallOptions("leases.keepAlive", options);
       const { signal, timeoutMs } = options;
       const call = { method: "POST", path: `${pathOf(id)}/keepalive`, repetition: idempotent, urgent: true } as const;
-      return grantedOf(jsonAt(await this.#link.call({ ...call, signal, timeoutMs })));
+      return grantedOf(jsonAt(await this.#link.call({ ...call, signal, timeoutMs, cluster })));
     });
   }
 
@@ -63,11 +73,14 @@ export class Leases {
   /** All of them, also those of keys that were put with a TTL. */
   async *list(options: ReadOptions = {}): AsyncGenerator<Lease, void, void> {
     let cursor: unknown;
+    let cluster: KnownCluster | undefined;
     do {
       const pairs = typeof cursor === "string" ? [`cursor=${encodeURIComponent(cursor)}`] : [];
       const page: JsonObject = await about("leases.list", undefined, async () => {
         checkReadOptions("leases.list", options);
-        return jsonAt(await this.#link.read("/lease", pairs, options));
+        const answer = await this.#link.read("/lease", pairs, options, { cluster });
+        cluster ??= this.#link.clusterOf(answer);
+        return jsonAt(answer);
       });
       for (const lease of arrayIn(page, "leases")) yield leaseOf(lease);
       cursor = page["cursor"];
@@ -76,17 +89,31 @@ export class Leases {
 
   /** Resolves when it has ended and its keys are deleted, in one command. */
   async revoke(id: string, options: WriteOptions = {}): Promise<void> {
+    await this.#revoke(id, options);
+  }
+
+  async #revoke(id: string, options: WriteOptions, cluster?: KnownCluster): Promise<void> {
     await about("leases.revoke", id, async () => {
       checkWriteOptions("leases.revoke", options);
-      expectStatus(await this.#link.write({ method: "DELETE", path: pathOf(id) }, options), 204);
+      expectStatus(await this.#link.write({ method: "DELETE", path: pathOf(id), cluster }, options), 204);
     });
   }
 
   /** A new lease that is kept alive until it is released or lost. `ttl` as that of `grant`. */
   async hold(ttl: number | string, options: HoldOptions = {}): Promise<HeldLease> {
     const fromMs = performance.now();
-    const { id } = await this.grant(ttl, options);
-    return new HeldLease(this, { id, ttlMs: ttlMsOf(ttl) }, fromMs);
+    const answer = await this.#grant(ttl, options);
+    const { id } = grantedOf(jsonAt(answer, 201));
+    // In another cluster, the same id may be another program's lease.
+    const cluster = this.#link.clusterOf(answer);
+    const calls: LeaseCalls = {
+      keepAlive: (limits) => this.#keepAlive(id, limits, cluster),
+      revoke: () => this.#revoke(id, {}, cluster),
+      replaced: cluster.replaced,
+    };
+    const lease = new HeldLease(calls, { id, ttlMs: ttlMsOf(ttl) }, fromMs);
+    lease.lost.throwIfAborted();
+    return lease;
   }
 }
 

@@ -13,6 +13,7 @@ import { about, named } from "./check/refusal.ts";
 import { type ClusterLink, expectStatus, jsonAt, storeRevisionOf } from "./cluster-link.ts";
 import type { Answer, OpenAnswer } from "./exchange.ts";
 import { arrayIn, headOf, type Item, itemOf, type KeyHead, numberIn } from "./item.ts";
+import type { KnownCluster } from "./known-cluster.ts";
 import { linesOf } from "./lines.ts";
 import { type KeyRange, type Order, type ReadOptions, rangePairs } from "./range.ts";
 
@@ -44,9 +45,13 @@ type Parse<I> = (value: unknown) => I;
 
 /** Streams of one listing that bring no item, in a row. */
 const fruitlessMax = 3;
+/** Cursors whose cluster is remembered. Any other is taken for one of the current cluster. */
+const cursorsMax = 256;
 
 export class Listings {
   readonly #link: ClusterLink;
+  /** The cluster of each recent cursor, oldest first. A cursor holds a revision, which another cluster may have, too. */
+  readonly #cursors = new Map<string, KnownCluster>();
 
   constructor(link: ClusterLink) {
     this.#link = link;
@@ -74,11 +79,26 @@ export class Listings {
       checkPageOptions(call, options);
       const pairs = [...rangePairs(range), ...shapePairs(options, values)];
       if (options.cursor !== undefined) pairs.push(`cursor=${encodeURIComponent(options.cursor)}`);
-      const fields = jsonAt(await this.#link.read("/keys", pairs, options));
+      const cluster = options.cursor === undefined ? undefined : this.#clusterOf(options.cursor);
+      const answer = await this.#link.read("/keys", pairs, options, { cluster });
+      const fields = jsonAt(answer);
       const { cursor } = fields;
       const page = { revision: numberIn(fields, "revision"), items: arrayIn(fields, "items").map(parse) };
-      return typeof cursor === "string" ? { ...page, cursor } : page;
+      if (typeof cursor !== "string") return page;
+      this.#remember(cursor, this.#link.clusterOf(answer));
+      return { ...page, cursor };
     });
+  }
+
+  #clusterOf(cursor: string): KnownCluster {
+    return this.#cursors.get(cursor) ?? this.#link.cluster;
+  }
+
+  #remember(cursor: string, cluster: KnownCluster): void {
+    this.#cursors.delete(cursor);
+    this.#cursors.set(cursor, cluster);
+    const [oldest] = this.#cursors.keys();
+    if (this.#cursors.size > cursorsMax && oldest !== undefined) this.#cursors.delete(oldest);
   }
 
   /**
@@ -97,8 +117,10 @@ export class Listings {
     let rest = range;
     let asked = options;
     let fruitless = 0;
+    let cluster: KnownCluster | undefined;
     for (;;) {
-      const answer = await about(shape.call, range, () => this.#open(rest, asked, shape.values));
+      const answer = await about(shape.call, range, () => this.#open(rest, asked, shape.values, cluster));
+      cluster ??= this.#link.clusterOf(answer);
       const revision = storeRevisionOf(answer);
       let last: KeyHead | undefined;
       let came = 0;
@@ -125,9 +147,10 @@ export class Listings {
     }
   }
 
-  async #open(range: KeyRange, options: ListOptions, values: boolean): Promise<OpenAnswer> {
+  async #open(range: KeyRange, options: ListOptions, values: boolean, cluster?: KnownCluster): Promise<OpenAnswer> {
     const pairs = [...rangePairs(range), ...shapePairs(options, values)];
-    const answer = await this.#link.open("/keys", pairs, options, { accept: "application/x-ndjson" });
+    const headers = { accept: "application/x-ndjson" };
+    const answer = await this.#link.open("/keys", pairs, options, { headers, cluster });
     if ("chunks" in answer) return answer;
     throw refusalOf(answer);
   }

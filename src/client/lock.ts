@@ -34,9 +34,9 @@ export class Lock implements AsyncDisposable {
   }
 
   /**
-   * Fires when the lock can no longer be relied on: its lease may have ended, or somebody has deleted its key. Its reason
-   * is a BalsaError `LEASE_NOT_FOUND`. Whoever listens keeps the program running until the lock is released or lost; the
-   * lock alone does not.
+   * Fires when the lock can no longer be relied on: its lease may have ended, its key was deleted, or the cluster was
+   * replaced. Its reason is a BalsaError `LEASE_NOT_FOUND`, or `UNAUTHENTICATED` if the token is no longer accepted.
+   * Whoever listens keeps the program running until the lock is released or lost; the lock alone does not.
    */
   get lost(): AbortSignal {
     return this.#held.lost;

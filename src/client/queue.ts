@@ -9,7 +9,7 @@ import { type KeyLike, textOf } from "./bytes.ts";
 import { OptionError } from "./check/option-error.ts";
 import { checkBytes, checkName, lifeMsOf } from "./check/value.ts";
 import type { ClusterLink } from "./cluster-link.ts";
-import { HeldPlace, type Place } from "./held-place.ts";
+import { HeldPlace, type Place, putPlace } from "./held-place.ts";
 import type { KeyHead } from "./item.ts";
 import type { StoreClient } from "./store-client.ts";
 import { timerMsMax } from "./timer.ts";
@@ -45,14 +45,15 @@ export async function standInLine(
 ): Promise<HeldPlace> {
   const untilMs = performance.now() + (options.waitMs ?? Number.POSITIVE_INFINITY);
   const lease = await client.leases.hold(lifeMsOf(options) ?? ttlMsDefault, { signal: options.signal });
-  const key = `${line}${lease.id}`;
+  // Unless the lease is lost already, the current cluster granted it.
+  const own = { key: `${line}${lease.id}`, lease, cluster: link.cluster };
   const ending = joinSignals([lease.lost, options.signal]);
   try {
     const { signal } = ending;
-    const { modRevision } = await client.put(key, value, { condition: "absent", lease: lease.id, signal });
-    const place = { key, fence: modRevision, lease };
+    const place = { ...own, fence: await putPlace(link, own, value, { condition: "absent", signal }) };
     for (;;) {
       const { revision, before } = await lookAhead(client, line, place, signal);
+      lease.lost.throwIfAborted();
       if (before === undefined) return new HeldPlace(link, place, revision);
       await untilGone(client, before, { since: revision, untilMs, signal });
     }

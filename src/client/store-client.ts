@@ -69,7 +69,7 @@ export interface ClientOptions {
   readonly timeoutMs?: number;
   /**
    * Reads never go back in time: each is answered no older than what this client has seen, by whatever node and at
-   * whatever level. Default false.
+   * whatever level. Starts over when another cluster takes the endpoints. Default false.
    */
   readonly session?: boolean;
   /**
@@ -141,9 +141,9 @@ export class StoreClient implements AsyncDisposable {
     this.tokens = new Tokens(askCluster);
   }
 
-  /** The newest store revision that this client has seen; 0 before the first answer. */
+  /** The newest store revision that this client has seen in the current cluster; 0 before the first answer. */
   get revision(): number {
-    return this.#link.revision;
+    return this.#link.cluster.revision;
   }
 
   /** Undefined when the key does not exist. */
@@ -172,7 +172,7 @@ export class StoreClient implements AsyncDisposable {
     return await about("getItem", key, async () => {
       checkKey(key);
       checkReadOptions("getItem", options);
-      const answer = await this.#link.read(keyPath(key), [], options, { accept: "application/json" });
+      const answer = await this.#link.read(keyPath(key), [], options, { headers: { accept: "application/json" } });
       return answer.status === 200 ? itemOf(jsonObjectOf(answer)) : undefinedIfMissing(errorOf(answer));
     });
   }
@@ -332,9 +332,7 @@ export class StoreClient implements AsyncDisposable {
     checkTransactionReading(options);
     const { signal, timeoutMs, level, maxAgeMs } = options;
     const path = queryOf("/txn", levelPairs({ level, maxAgeMs }));
-    const minRevision = this.#link.minRevision(options);
-    const headers = minRevision === 0 ? {} : { "balsa-min-revision": String(minRevision) };
-    return await this.#link.ask({ method: "POST", path, body, headers, signal, timeoutMs });
+    return await this.#link.ask({ method: "POST", path, body, ...this.#link.freshness(options), signal, timeoutMs });
   }
 }
 

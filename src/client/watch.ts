@@ -40,7 +40,8 @@ export interface WatchOptions {
 
 /**
  * The changes, one at a time, from the moment of the call. `next` throws a BalsaError if the request is wrong, and
- * `COMPACTED` if the next changes are gone. Then list again, and watch from that listing's revision.
+ * `COMPACTED` if the next changes are gone or the cluster was replaced. Then list again, and watch from that listing's
+ * revision.
  *
  * Slow readers lose nothing. Up to 1000 changes or 4 MiB wait here. Then the watch pauses, and resumes when they are
  * taken. It keeps the program running only while `next` or `started` is awaited.
