@@ -18,6 +18,8 @@ export const boardCells = [
   "commitIndex",
   "lastLogIndex",
   "persistedIndex",
+  /** The last entry that was sent to the store. */
+  "emittedIndex",
   "snapshotIndex",
   "elections",
   "termsSeen",
@@ -29,6 +31,11 @@ export const boardCells = [
   "stateMismatches",
   /** 1 while the cluster refuses new data for want of disk space. */
   "storageFull",
+  /** 1 while the chunks of a leader's snapshot arrive, and 1 while that snapshot is installed. */
+  "receivingSnapshot",
+  "installingSnapshot",
+  /** 1 while this node, whose disk was rolled back, waits for the responses of all voters. */
+  "checkingRollback",
   // store
   /** The number of the batch that is applied, and in the redo file, while LevelDB may lack it; 0 for none. */
   "pendingBatch",
@@ -63,11 +70,16 @@ export const boardCells = [
   "backupsScheduled",
   /** When the newest of them was made, in milliseconds since 1970; 0: there is none. */
   "backupAtMs",
+  /** 1 from when this node finds its data lost until it is a ready member again. */
+  "resyncing",
   // log
   "logBytes",
   "logRecords",
   "logSyncs",
   "logEntries",
+  /** Reads, writes and sweeps of the log: the difference is how many are in flight. */
+  "logTasksStarted",
+  "logTasksDone",
   // frames sent and received on each edge: the difference is the depth of its queue
   "ingress>raft:sent",
   "ingress>raft:received",

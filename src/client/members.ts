@@ -24,7 +24,7 @@ export interface Member {
 export interface ListedMember extends Member {
   /** How far its log is known to equal the leader's; null when no leader answered. */
   readonly matchIndex: number | null;
-  /** Whether the leader has heard it within an election timeout. */
+  /** Whether it has responded to the leader within an election timeout, and is neither stalled nor a lagging voter. */
   readonly healthy: boolean;
 }
 

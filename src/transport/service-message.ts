@@ -37,10 +37,21 @@ export interface StateMarkNotice {
   readonly stateHash: number;
 }
 
-export type ServiceMessage = InspectRequest | InspectResponse | StateMarkNotice | SpaceNotice;
+/** A follower's report to its leader, once a second. */
+export interface ApplyReport {
+  readonly kind: "applyReport";
+  readonly appliedIndex: LogIndex;
+  /** Whether the sender's log or store is hung. */
+  readonly stalled: boolean;
+}
+
+/** The cluster level from which an `ApplyReport` may be sent. */
+export const applyReportLevel = 5;
+
+export type ServiceMessage = InspectRequest | InspectResponse | StateMarkNotice | SpaceNotice | ApplyReport;
 
 /** First items of their wire form; those of the core's messages are below. */
-export const serviceKinds = { inspectRequest: 32, inspectResponse: 33, stateMark: 34 } as const;
+export const serviceKinds = { inspectRequest: 32, inspectResponse: 33, stateMark: 34, applyReport: 35 } as const;
 
 export function serviceToWire(message: ServiceMessage): unknown {
   switch (message.kind) {
@@ -52,6 +63,8 @@ export function serviceToWire(message: ServiceMessage): unknown {
       return inspectResponseToWire(unaskedId, rowsOfNotice(message));
     case "stateMark":
       return [serviceKinds.stateMark, message.index, message.revision, message.stateHash];
+    case "applyReport":
+      return [serviceKinds.applyReport, message.appliedIndex, message.stalled];
   }
 }
 
@@ -80,6 +93,14 @@ export function serviceFromWire(wire: readonly unknown[]): ServiceMessage | unde
         index: wholeOf(index, "index"),
         revision: wholeOf(revision, "revision"),
         stateHash: wholeOf(stateHash, "stateHash"),
+      };
+    }
+    case serviceKinds.applyReport: {
+      const [, appliedIndex, stalled] = tupleOf(wire, 3, "applyReport");
+      return {
+        kind: "applyReport",
+        appliedIndex: wholeOf(appliedIndex, "appliedIndex"),
+        stalled: booleanOf(stalled, "stalled"),
       };
     }
     default:

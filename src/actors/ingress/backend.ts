@@ -5,6 +5,7 @@
 
 import type { Socket } from "node:net";
 import type { LogFields } from "../../actor/context.ts";
+import type { WatchedActor } from "../../actor/watchdog.ts";
 import type { StateView } from "../../kv/state-view.ts";
 import type { PortTls, TlsPort } from "../../tls/mode.ts";
 import type { CacheMember } from "./cache/peers.ts";
@@ -39,6 +40,10 @@ export interface Backend {
   loadFromProgram(group: string, key: string, timeoutMs: number): Promise<Uint8Array | null>;
   /** The client is gone. */
   cancel(ticket: Ticket): void;
+  /** Whether this node has read its term and revision. `status` and `metrics` are wrong until then. */
+  isStarted(): boolean;
+  /** The actors whose hang makes `GET /livez` fail. */
+  hungActors(): readonly WatchedActor[];
   /** The body of `GET /status`. */
   status(): object;
   readiness(): readonly ReadinessCheck[];

@@ -62,6 +62,7 @@ function isForData(request: IngressRequest): boolean {
     case "read":
       return !request.stale;
     case "settings":
+    case "started":
     case "changeMembers":
     case "transfer":
     case "members":

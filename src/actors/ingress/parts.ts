@@ -3,7 +3,7 @@
  * What the parts of the ingress actor share: its bounds, how the node is, and where effects go.
  */
 
-import type { LeadershipChanged, SpaceChanged, StateMismatch } from "../protocol/ingress-raft.ts";
+import type { LeadershipChanged, MemberHealth, SpaceChanged, StateMismatch } from "../protocol/ingress-raft.ts";
 import type { Outbox } from "./outbox.ts";
 import type { Waits } from "./waits.ts";
 import type { GatheringLimits } from "./writes/gathering.ts";
@@ -44,6 +44,8 @@ export interface NodeView {
   /** Raised here: by the leader, about the members that it knows. */
   alarms: readonly StateMismatch[];
   space: SpaceChanged;
+  /** Empty unless this node is the leader. */
+  health: readonly MemberHealth[];
 }
 
 export interface Parts {

@@ -55,6 +55,8 @@ export type IngressRequest =
   | { readonly kind: "leaseRead"; readonly minRevision: number; readonly redirect: boolean }
   /** Readable once the cluster's settings are known here as of that entry of the log. */
   | { readonly kind: "settings"; readonly index: number }
+  /** Readable once this node has read its term and revision from disk. */
+  | { readonly kind: "started" }
   | {
       readonly kind: "changeMembers";
       readonly change: MemberChange;

@@ -10,6 +10,7 @@ import { monotonicMs } from "../../actor/clock.ts";
 import type { ActorContext, AdvertisedAddresses, LogFields, RunningActor, StartActor } from "../../actor/context.ts";
 import type { Edge } from "../../actor/edge.ts";
 import { Pump } from "../../actor/pump.ts";
+import { type HangLimits, Watchdog, type WatchedActor } from "../../actor/watchdog.ts";
 import { type Address, parseAddress } from "../../address/address.ts";
 import { StartError } from "../../errors/balsa-error.ts";
 import type { StateView } from "../../kv/state-view.ts";
@@ -29,7 +30,7 @@ import { HttpServer } from "./http/server.ts";
 import { ingressDefaults } from "./limits.ts";
 import { certificateFamily, describeTls } from "./observation/certificates.ts";
 import { createMetrics } from "./observation/metrics.ts";
-import { checkReadiness, describeStatus } from "./observation/status.ts";
+import { checkReadiness, describeStatus, hangDetail } from "./observation/status.ts";
 import type { OpenView } from "./outbox.ts";
 import type { IngressRequest, ReadinessCheck } from "./request.ts";
 import type { SettingsView } from "./settings.ts";
@@ -37,6 +38,9 @@ import type { Ticket } from "./ticket.ts";
 import { Timers } from "./timers.ts";
 import { fieldsWithoutSecrets, withoutSecrets } from "./tokens/secret.ts";
 import { createIngress, type Ingress, type IngressInput } from "./turn.ts";
+
+/** When `/livez` fails. A supervisor kills the node for that, so a slow disk gets more time than a blocked thread. */
+const livenessLimits: HangLimits = { blockedSeconds: 10, waitingSeconds: 30 };
 
 /** Opens the state of one generation for reading on this thread. */
 export type OpenStateView = (path: string, board: Board) => Promise<StateView>;
@@ -61,6 +65,7 @@ class IngressThread implements RunningActor, Backend {
   readonly #ingress: Ingress;
   readonly #pump: Pump<IngressInput>;
   readonly #timers: Timers;
+  readonly #watchdog: Watchdog;
   readonly #http: HttpServer;
   readonly #raft: Edge<RaftToIngress, IngressToRaft>;
   readonly #store: Edge<StoreToIngress, IngressToStore>;
@@ -88,6 +93,10 @@ class IngressThread implements RunningActor, Backend {
     this.#ingress = createIngress(limitsOf(config));
     this.#pump = new Pump((inputs) => this.#turn(inputs), { inputsPerTurnMax: ingressDefaults.inputsPerTurnMax });
     this.#timers = new Timers(this.#ingress, this.#pump);
+    this.#watchdog = new Watchdog(context.board, livenessLimits, (hung) => {
+      if (hung.length === 0) context.supervisor.log("info", "all actors work again");
+      else context.supervisor.log("error", hangDetail(hung), { hung: hung.join() });
+    });
     this.#nodes = new NodeCallers(authoritiesOf(config.peerTls));
     this.#http = new HttpServer(this, httpOptionsOf(config));
     this.#raft = context.edge<RaftToIngress, IngressToRaft>("raft");
@@ -139,6 +148,7 @@ class IngressThread implements RunningActor, Backend {
 
   #end(): void {
     this.#timers.stop();
+    this.#watchdog.stop();
     this.#pump.stop();
     this.#raft.close();
     this.#store.close();
@@ -256,6 +266,14 @@ class IngressThread implements RunningActor, Backend {
     this.#pump.push({ kind: "cancelled", ticket });
   }
 
+  isStarted(): boolean {
+    return this.#ingress.isStarted;
+  }
+
+  hungActors(): readonly WatchedActor[] {
+    return this.#watchdog.hung;
+  }
+
   status(): object {
     const { config, board } = this.#context;
     const uptimeMs = this.#upBeforeMs + performance.now();
@@ -283,6 +301,7 @@ class IngressThread implements RunningActor, Backend {
       board: this.#context.board,
       meter: this.#http.meter,
       isLeader: () => this.#ingress.node.leadership.role === "leader",
+      members: () => this.#ingress.node.health,
       pendingRequests: () => this.#ingress.pending,
       commandsInFlight: () => this.#ingress.inFlight,
       connections: () => this.#http.connections,

@@ -17,6 +17,7 @@ import { Inspections } from "./members/inspections.ts";
 import { LeaderView } from "./members/leader-view.ts";
 import { Membership } from "./members/membership.ts";
 import { Transfers } from "./members/transfers.ts";
+import { StartWaits } from "./observation/start-waits.ts";
 import { type Effects, Outbox } from "./outbox.ts";
 import type { IngressLimits, NodeView } from "./parts.ts";
 import { ConfirmedReads } from "./reads/confirmed-reads.ts";
@@ -72,6 +73,7 @@ export class Ingress {
   readonly #redirects: Redirects;
   readonly #levelWaits: LevelWaits;
   readonly #settingsWaits: SettingsWaits;
+  readonly #startWaits: StartWaits;
   readonly #configurations: ConfigurationBarriers;
   readonly #membership: Membership;
   readonly #transfers: Transfers;
@@ -95,6 +97,7 @@ export class Ingress {
         removed: false,
       },
       alarms: [],
+      health: [],
       space: { kind: "spaceChanged", refusing: false, short: [] },
     };
     const parts = { limits, node: this.#node, out: this.#out, waits: this.#waits };
@@ -105,6 +108,7 @@ export class Ingress {
     this.#redirects = new Redirects(parts);
     this.#levelWaits = new LevelWaits(parts);
     this.#settingsWaits = new SettingsWaits(parts, this.settings);
+    this.#startWaits = new StartWaits(parts);
     const configurations = new ConfigurationBarriers(parts, this.#reads);
     this.#configurations = configurations;
     this.#inspections = new Inspections(parts, configurations);
@@ -121,6 +125,11 @@ export class Ingress {
   /** As of the last turn. */
   get node(): Readonly<NodeView> {
     return this.#node;
+  }
+
+  /** Whether this node has read its term and revision from disk. */
+  get isStarted(): boolean {
+    return this.#startWaits.isStarted;
   }
 
   /** Requests that wait for an answer, and writes whose fate is open though nobody waits for them any more. */
@@ -219,6 +228,8 @@ export class Ingress {
         return this.#reads.onLeaseRequest(ticket, request.minRevision, deadlineMs);
       case "settings":
         return this.#settingsWaits.onRequest(ticket, request, deadlineMs);
+      case "started":
+        return this.#startWaits.onRequest(ticket, deadlineMs);
       case "changeMembers": {
         const { change, reachMsMax } = request;
         return this.#membership.onRequest(ticket, { change, deadlineMs, reachMsMax });
@@ -254,6 +265,9 @@ export class Ingress {
       case "alarmsChanged":
         this.#node.alarms = message.alarms;
         return;
+      case "healthChanged":
+        this.#node.health = message.members;
+        return;
       case "spaceChanged":
         this.#node.space = message;
         return;
@@ -264,6 +278,7 @@ export class Ingress {
 
   #onLeadershipChanged(message: LeadershipChanged): void {
     this.#node.leadership = message;
+    this.#startWaits.onLeadershipChanged();
     this.#writes.unblock();
     this.#reads.unblock();
     this.#onMembersNews();

@@ -163,9 +163,14 @@ class LogRunner {
 
   /** Begins at once, up to its first wait. Its outcome has a turn of its own: raft waits for it. */
   #run(work: () => Promise<LogInput>): void {
+    const { board } = this.#context;
+    board.add("logTasksStarted", 1);
     this.#track(
       work().then(
-        (input) => this.#pump.finish(input),
+        (input) => {
+          board.add("logTasksDone", 1);
+          this.#pump.finish(input);
+        },
         (cause: unknown) => this.#fail(cause),
       ),
     );

@@ -137,6 +137,30 @@ export interface AlarmsChanged {
   readonly alarms: readonly StateMismatch[];
 }
 
+/**
+ * `unreachable`: the member has not responded for some seconds. `stalled`: its log or store is hung. `lagging`: it is a
+ * voter that fell behind, did not gain, and has not caught up since.
+ */
+export const memberFaults = ["unreachable", "stalled", "lagging"] as const;
+
+export type MemberFault = (typeof memberFaults)[number];
+
+export interface MemberHealth {
+  readonly id: NodeId;
+  readonly isVoter: boolean;
+  readonly fault: MemberFault | null;
+  /** Entries that the leader has applied and the member has not. */
+  readonly lagEntries: number;
+  /** Their size, as far as the leader's log still holds them. */
+  readonly lagBytes: number;
+}
+
+/** The leader's view of all members, by id; empty once this node no longer leads. Sent at most once a tick. */
+export interface HealthChanged {
+  readonly kind: "healthChanged";
+  readonly members: readonly MemberHealth[];
+}
+
 /** Whose disks are short of space, as far as this node knows; sent when that has changed. */
 export interface SpaceChanged {
   readonly kind: "spaceChanged";
@@ -155,4 +179,5 @@ export type RaftToIngress =
   | ConfigurationShown
   | Inspected
   | AlarmsChanged
+  | HealthChanged
   | SpaceChanged;

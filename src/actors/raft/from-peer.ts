@@ -7,6 +7,7 @@ import { unreachable } from "../../errors/assert.ts";
 import type { NodeId } from "../../raft/types.ts";
 import type { ServiceMessage } from "../../transport/service-message.ts";
 import { onPeerMark } from "./comparison.ts";
+import { onApplyReport } from "./health.ts";
 import type { RaftActorEffects } from "./input.ts";
 import { onInspected, ownView } from "./inspection.ts";
 import { onSpaceNotice } from "./space.ts";
@@ -33,6 +34,8 @@ export function onService(
       return onPeerMark(state, state.core, from, message, effects);
     case "spaceNotice":
       return onSpaceNotice(state, from, message, effects);
+    case "applyReport":
+      return onApplyReport(state, from, message);
     default:
       unreachable(message);
   }

@@ -56,6 +56,8 @@ export type RaftActorInput =
   | { readonly kind: "snapshotSent"; readonly to: NodeId; readonly transfer: number; readonly delivered: boolean }
   /** Where others reach this node: known later than the rest when a port was left to the system. */
   | { readonly kind: "addressed"; readonly advertised: AdvertisedAddresses }
+  /** This node's log or store is hung, or works again. */
+  | { readonly kind: "stallChanged"; readonly isStalled: boolean }
   /** Hand leadership to the best successor: this node is about to stop. */
   | { readonly kind: "handOver" }
   /** See `RaftActorEffects.beginsDeferral`. */

@@ -6,6 +6,7 @@
 
 import { step } from "../../raft/step.ts";
 import { onReadAsked } from "./freshness.ts";
+import { tickHealth } from "./health.ts";
 import type { RaftActorEffects, Seen } from "./input.ts";
 import { expireInspections } from "./inspection.ts";
 import { tickSpace } from "./space.ts";
@@ -24,6 +25,7 @@ export function onTick(
   confirmFreshness(state, nowMs, isHeard);
   step(state.core, { kind: "tick" });
   tickSpace(state, effects);
+  tickHealth(state, state.core, effects, nowMs);
   tellTime(state, state.core, effects, { nowMs, leases });
 }
 

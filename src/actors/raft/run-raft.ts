@@ -6,6 +6,7 @@
 import type { ActorContext, AdvertisedAddresses, LinkCuts, PeerPlace } from "../../actor/context.ts";
 import type { Edge } from "../../actor/edge.ts";
 import { Pump } from "../../actor/pump.ts";
+import { type HangLimits, Watchdog } from "../../actor/watchdog.ts";
 import { parseAddress, parseDialledAddress } from "../../address/address.ts";
 import { levelOf } from "../../raft/members/configuration.ts";
 import { isRoutine } from "../../raft/replication/routine.ts";
@@ -26,12 +27,14 @@ import { HeartbeatGauge } from "./heartbeat-gauge.ts";
 import { deferralMs, type RaftActorEffects, type RaftActorInput, type Seen } from "./input.ts";
 import { InquiryNews } from "./inquiry-news.ts";
 import { expectedIncarnation, hearsLeader } from "./known-incarnation.ts";
+import { ReceiveGauge } from "./receive-gauge.ts";
 import { showOnBoard } from "./show-on-board.ts";
 import { SnapshotTraffic } from "./snapshot-traffic.ts";
 import { SpaceNews } from "./space-news.ts";
 import { createRaftActor, type RaftActorState, startedCore } from "./state.ts";
 import { StatusNews } from "./status-news.ts";
 import { turn } from "./turn.ts";
+import { VoterAlarmLog } from "./voter-alarm-log.ts";
 
 const inputsPerTurnMax = 4096;
 /** Inputs that wait above this stop the reading of peers; Raft sends again what it must. */
@@ -39,6 +42,8 @@ const mailboxMax = 16_384;
 /** A leader that stops waits this long for another to take over. */
 const handOverMs = 1_500;
 const handOverPollMs = 5;
+/** When the leader stops relying on this node. Shorter than the limits of `/livez`, because nothing is killed for it. */
+const stallLimits: HangLimits = { blockedSeconds: 3, waitingSeconds: 5 };
 
 export class RaftRunner {
   readonly #context: ActorContext<RaftConfig>;
@@ -56,6 +61,9 @@ export class RaftRunner {
   readonly #alarms: AlarmNews;
   readonly #space: SpaceNews;
   readonly #inquiry: InquiryNews;
+  readonly #voterAlarms: VoterAlarmLog;
+  readonly #receiving: ReceiveGauge;
+  #watchdog: Watchdog | undefined;
   #paused = false;
   #ticker: NodeJS.Timeout | undefined;
   #deferral: NodeJS.Timeout | undefined;
@@ -75,6 +83,8 @@ export class RaftRunner {
     this.#alarms = new AlarmNews((level, message, fields) => supervisor.log(level, message, fields));
     this.#space = new SpaceNews((level, message, fields) => supervisor.log(level, message, fields));
     this.#inquiry = new InquiryNews((level, message, fields) => supervisor.log(level, message, fields));
+    this.#voterAlarms = new VoterAlarmLog((level, message, fields) => supervisor.log(level, message, fields));
+    this.#receiving = new ReceiveGauge(board, now);
     this.#snapshots = new SnapshotTraffic((message) => this.#store.send([message]));
     const { identity, addresses, peerQueueBytesMax: queueBytesMax, frameBytesMax } = config;
     const { peerConnectionsMax: connectionsMax, peerStrangersMax: strangersMax } = config;
@@ -93,7 +103,7 @@ export class RaftRunner {
         clusterLevel: () => levelOf(this.#state.core?.configuration ?? emptyConfiguration),
         hearsLeader: () => hearsLeader(this.#state),
         onSnapshotChunk: (from, message, offset, bytes, last) =>
-          this.#snapshots.store({ from, snapshot: message.snapshot, offset, bytes, last }),
+          this.#receiving.track(this.#snapshots.store({ from, snapshot: message.snapshot, offset, bytes, last })),
         onLog: (level, message, fields) => supervisor.log(level, message, fields),
       },
       { queueBytesMax, frameBytesMax, connectionsMax, strangersMax },
@@ -108,6 +118,9 @@ export class RaftRunner {
     if (address === null) throw new RangeError(`${config.addresses.raftListen} is not host:port`);
     supervisor.listening(await this.#links.listen(address.host, address.port));
     this.#ticker = setInterval(() => this.#pump.push({ kind: "tick" }), config.options.tickMs);
+    this.#watchdog = new Watchdog(this.#context.board, stallLimits, (hung) => {
+      this.#pump.push({ kind: "stallChanged", isStalled: hung.length > 0 });
+    });
   }
 
   /** A leader hands over first; then nothing is said to anybody any more. */
@@ -120,6 +133,7 @@ export class RaftRunner {
       });
     }
     clearInterval(this.#ticker);
+    this.#watchdog?.stop();
     clearTimeout(this.#deferral);
     this.#pump.stop();
     await this.#links.close();
@@ -158,7 +172,10 @@ export class RaftRunner {
     });
     this.#store.onMessages((messages) => {
       for (const message of messages) {
-        if (message.kind === "snapshotInstalled") this.#applyLag.onReplaced();
+        if (message.kind === "snapshotInstalled") {
+          this.#applyLag.onReplaced();
+          this.#receiving.onInstalled();
+        }
         if (message.kind === "snapshotChunk" || message.kind === "snapshotChunkStored") this.#snapshots.settle(message);
         else this.#pump.push({ kind: "fromStore", message });
       }
@@ -215,6 +232,8 @@ export class RaftRunner {
     if (effects.toStore.some(({ kind }) => kind === "apply")) {
       this.#applyLag.onHandedOn(startedCore(this.#state).log.emittedIndex, this.#now());
     }
+    // Before ingress is notified: it reads the board as soon as it knows that the core has started.
+    showOnBoard(this.#state, this.#context.board, this.#links.queuedBytes());
     this.#ingress.send(effects.toIngress);
     if (effects.beginsDeferral)
       this.#deferral = setTimeout(() => this.#pump.push({ kind: "deferralOver" }), deferralMs);
@@ -230,7 +249,8 @@ export class RaftRunner {
     if (this.#state.shown !== null) this.#news.onStatus(this.#state.shown, startedCore(this.#state).log.commitIndex);
     this.#alarms.onAlarms(this.#state.comparison.alarms, this.#state.shown?.role === "leader");
     this.#space.onSpace(this.#state.space.shown, this.#state.shown?.role === "leader");
-    showOnBoard(this.#state, this.#context.board, this.#links.queuedBytes());
+    this.#voterAlarms.onHealth(this.#state.health.published);
+    this.#receiving.publish();
   }
 
   #sendToPeers({ toPeers, serviceToPeers }: RaftActorEffects): void {

@@ -25,6 +25,9 @@ export function showOnBoard(
   board.set("commitIndex", log.commitIndex);
   board.set("lastLogIndex", log.lastIndex);
   board.set("persistedIndex", log.persistedIndex);
+  board.set("emittedIndex", log.emittedIndex);
+  board.set("installingSnapshot", core.installing === null ? 0 : 1);
+  board.set("checkingRollback", (core.inquiry?.setBack ?? null) === null ? 0 : 1);
   board.set("snapshotIndex", core.snapshot.lastIncludedIndex);
   board.set("freshAtMs", Math.floor(freshness.freshAtMs));
   board.set("peerQueueBytes", peerQueueBytes);

@@ -20,6 +20,7 @@ import type { LogOpened } from "../protocol/raft-log.ts";
 import type { StoreOpened } from "../protocol/raft-store.ts";
 import { type Comparison, createComparison } from "./comparison-state.ts";
 import { createFreshness, type Freshness } from "./freshness.ts";
+import { createHealth, type Health } from "./health-state.ts";
 import { PackedRuns } from "./packed-runs.ts";
 import { createSpace, type Space } from "./space.ts";
 import type { StampEnds } from "./tell-time.ts";
@@ -45,6 +46,7 @@ export interface RaftActorState {
   readonly freshness: Freshness;
   readonly comparison: Comparison;
   readonly space: Space;
+  readonly health: Health;
   ownReadId: number;
   ticksSinceOwnRead: number;
   appliedIndex: number;
@@ -94,6 +96,7 @@ export function createRaftActor(config: RaftConfig): RaftActorState {
     freshness: createFreshness(),
     comparison: createComparison(),
     space: createSpace(),
+    health: createHealth(),
     ownReadId: ownReadIdsFrom,
     // Due at the first tick: until it is confirmed how fresh this node is, it is not ready.
     ticksSinceOwnRead: ownReadTicks,

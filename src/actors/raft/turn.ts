@@ -15,6 +15,7 @@ import { onAllowanceSeen, onLog } from "./from-log.ts";
 import { onService } from "./from-peer.ts";
 import { onAppliedSeen, onStore } from "./from-store.ts";
 import { handOver } from "./hand-over.ts";
+import { reportToLeader } from "./health.ts";
 import { type FromPeer, noEffects, type RaftActorEffects, type RaftActorInput, type Seen } from "./input.ts";
 import { noteLeader } from "./known-incarnation.ts";
 import { confirmFreshness, onTick } from "./on-tick.ts";
@@ -51,6 +52,7 @@ export function turn(
   if (ticked) onTick(state, effects, { nowMs, leases, isHeard });
   else if (isHeard) confirmFreshness(state, nowMs, isHeard);
   if (state.core !== null) {
+    if (isHeard) reportToLeader(state, state.core, effects);
     // A tick hands everything on: whatever a commit that does not come has left behind waits no longer than that.
     const options = { patient: !stateAwaited && !ticked, thrifty: !isDeferralOver && !ticked };
     applyEffects(state, collect(state.core, options), effects);
@@ -102,6 +104,9 @@ function onInput(
     case "addressed":
       state.advertised = input.advertised;
       return bootWhenOpened(state, effects);
+    case "stallChanged":
+      state.health.isStalled = input.isStalled;
+      return;
     case "handOver":
       if (state.core !== null) handOver(state.core);
       return;

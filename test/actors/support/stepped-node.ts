@@ -16,7 +16,7 @@ import {
   turn as turnLog,
 } from "../../../src/actors/log/log-actor.ts";
 import type { RaftConfig } from "../../../src/actors/protocol/config.ts";
-import type { SpaceChanged, StateMismatch } from "../../../src/actors/protocol/ingress-raft.ts";
+import type { MemberHealth, SpaceChanged, StateMismatch } from "../../../src/actors/protocol/ingress-raft.ts";
 import type { Comparison } from "../../../src/actors/raft/comparison-state.ts";
 import type { RaftActorEffects, RaftActorInput } from "../../../src/actors/raft/input.ts";
 import { createRaftActor, type RaftActorState } from "../../../src/actors/raft/state.ts";
@@ -62,6 +62,8 @@ export class SteppedNode {
   readonly sent: InFlight[] = [];
   /** By request id. */
   readonly answers: Map<number, Outcome> = new Map();
+  /** While true, the store handles none of its inputs. */
+  isStoreHung = false;
   readonly #raft: RaftActorState;
   readonly #log: LogActor;
   readonly #logStore: SegmentLog;
@@ -152,6 +154,16 @@ export class SteppedNode {
     return this.#ingress.node.space;
   }
 
+  /** The members as this node sees them while it leads. */
+  get health(): readonly MemberHealth[] {
+    return this.#ingress.node.health;
+  }
+
+  /** Delivers the watchdog's finding to raft. */
+  setStalled(isStalled: boolean): void {
+    this.#mailboxes.raft.push({ kind: "stallChanged", isStalled });
+  }
+
   /** Its disk has that much room from now on. */
   haveRoom(room: Room): void {
     this.#mailboxes.raft.push({ kind: "fromStore", message: { kind: "roomChanged", room } });
@@ -203,7 +215,8 @@ export class SteppedNode {
 
   /** A turn of each actor that has something to do. False when none has. */
   async step(): Promise<boolean> {
-    const { raft, log, store, ingress } = this.#mailboxes;
+    const { raft, log, ingress } = this.#mailboxes;
+    const store = this.isStoreHung ? [] : this.#mailboxes.store;
     if (raft.length + log.length + store.length + ingress.length === 0) return false;
     if (ingress.length > 0) this.#stepIngress();
     if (raft.length > 0) this.#stepRaft();

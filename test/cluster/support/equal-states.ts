@@ -10,7 +10,7 @@ interface Stand {
   readonly appliedIndex: number;
   readonly commitIndex: number;
   readonly revision: number;
-  readonly alarms: readonly unknown[];
+  readonly alarms: readonly { readonly kind: string }[];
   readonly storage: { readonly stateHash: number };
 }
 
@@ -27,7 +27,9 @@ export async function expectEqualStates(urls: readonly string[]): Promise<void> 
   const index = stands[0]?.appliedIndex;
   const states = stands.map(({ revision, storage }) => ({ revision, stateHash: storage.stateHash }));
   for (const state of states) expect(state, `after index ${index}`).to.deep.equal(states[0]);
-  expect(stands.flatMap(({ alarms }) => alarms)).to.deep.equal([]);
+  // Voters that are not among `urls` may be down.
+  const alarms = stands.flatMap((stand) => stand.alarms).filter(({ kind }) => !kind.startsWith("voter-"));
+  expect(alarms).to.deep.equal([]);
 }
 
 function standsOf(urls: readonly string[]): Promise<(Stand | null)[]> {

@@ -3,7 +3,7 @@
  * What `/metrics` says of cache groups: the counters of `GET /cache`, a group a label.
  */
 
-import type { Family } from "../observation/metrics.ts";
+import type { Family } from "../observation/family.ts";
 import type { GroupCounts } from "./group.ts";
 import type { NamedCounts } from "./groups.ts";
 

@@ -60,7 +60,8 @@ function isRefused(scheme: Scheme, address: string): Promise<boolean> {
     };
     const request = (scheme === "http" ? requestPlain : requestSecure)(options, (answer) => {
       answer.resume();
-      resolve(scheme === "http" && answer.statusCode !== 200);
+      // 503 is the response of a node with a hung actor: it does accept this scheme.
+      resolve(scheme === "http" && answer.statusCode !== 200 && answer.statusCode !== 503);
     });
     // A port without TLS answers a handshake in words, which are no TLS.
     request.on("error", (error: NodeJS.ErrnoException) => resolve(notTls.test(error.message)));

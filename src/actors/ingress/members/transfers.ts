@@ -203,7 +203,9 @@ export class Transfers implements Holder {
     const { ticket, transferee, healthy, takeover } = transfer;
     if (takeover?.confirmed === true && takeover.term === node.leadership.term) return this.#answer(transfer);
     this.onCancelled(transfer);
-    const why = healthy ? "" : `; ${node.leadership.leaderId ?? "the leader"} does not hear it`;
+    const why = healthy
+      ? ""
+      : `; ${node.leadership.leaderId ?? "the leader"} does not hear it, or it is stalled or lagging`;
     out.refuse(ticket, "TIMEOUT", `${transferee} did not take over in time${why}`);
   }
 }

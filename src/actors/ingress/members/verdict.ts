@@ -119,7 +119,7 @@ function judgeRemove(nodeId: string, { leadership, progress, accepted }: Circums
   const alive = others.filter((id) => progress.get(id)?.healthy === true);
   if (!accepted && alive.length * 2 <= others.length) {
     const dead = others.filter((id) => !alive.includes(id)).join(", ");
-    const detail = `without ${nodeId}, ${alive.length} of ${others.length} voters would be alive, and no quorum (not: ${dead})`;
+    const detail = `without ${nodeId}, ${alive.length} of ${others.length} voters would be healthy, and no quorum (not: ${dead})`;
     return { kind: "hold", code: "QUORUM_AT_RISK", detail, withinMs: riskPatienceMs };
   }
   if (leaderId !== nodeId) return { kind: "propose", step: { kind: "remove", nodeId } };

@@ -5,7 +5,7 @@
 
 import { endMsOfCredentials } from "../../../tls/credentials.ts";
 import type { PortTls, TlsPort } from "../../../tls/mode.ts";
-import type { Family } from "./metrics.ts";
+import type { Family } from "./family.ts";
 
 type Ports = Readonly<Record<TlsPort, PortTls>>;
 

@@ -7,29 +7,21 @@
 import type { Metric, Registry } from "prom-client";
 import type { Board, BoardCell, BoardHistogram } from "../../../actor/board.ts";
 import { histogramBounds } from "../../../actor/histogram.ts";
+import type { MemberHealth } from "../../protocol/ingress-raft.ts";
 import type { NamedCounts } from "../cache/groups.ts";
 import { cacheFamilies } from "../cache/metrics.ts";
 import { countedMethods, durationBoundsMs, type Meter, requestKinds } from "../http/meter.ts";
 import type { WatchCounts } from "../watches/watches.ts";
 import { backupAgeMs } from "./backup-age.ts";
-
-export interface Sample {
-  readonly metricName?: string;
-  readonly labels: Readonly<Record<string, string | number>>;
-  readonly value: number;
-}
-
-export interface Family {
-  readonly name: string;
-  readonly help: string;
-  readonly type: "counter" | "gauge" | "histogram";
-  readonly collect: () => readonly Sample[];
-}
+import type { Family, Sample } from "./family.ts";
+import { memberFamilies } from "./member-metrics.ts";
+import { repairFamily } from "./repairs.ts";
 
 export interface MetricSources {
   readonly board: Board;
   readonly meter: Meter;
   readonly isLeader: () => boolean;
+  readonly members: () => readonly MemberHealth[];
   readonly pendingRequests: () => number;
   readonly commandsInFlight: () => number;
   readonly connections: () => number;
@@ -102,6 +94,8 @@ export async function createMetrics(sources: MetricSources): Promise<Registry> {
   const registry = new Registry();
   for (const family of [
     ...boardFamilies(sources),
+    ...memberFamilies(sources.members),
+    repairFamily(sources.board),
     ...httpFamilies(sources),
     ...watchFamilies(sources),
     ...cacheFamilies(sources.caches),

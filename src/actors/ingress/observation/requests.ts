@@ -7,6 +7,7 @@ import type { Exchange } from "../http/exchange.ts";
 import { parseTimeoutMs } from "../http/header.ts";
 import { parseFlag, parseQuery } from "../http/query.ts";
 import type { PendingRequests } from "../pending-requests.ts";
+import { hangDetail } from "./status.ts";
 
 const noParameters: readonly string[] = [];
 const verboseParameters: readonly string[] = ["verbose"];
@@ -34,16 +35,20 @@ export class NodeRequests {
 
   onLive(exchange: Exchange, query: string): void {
     this.#begin(exchange, query);
-    exchange.json(200, { live: true });
+    const hung = this.#requests.backend.hungActors();
+    if (hung.length === 0) exchange.json(200, { live: true });
+    else exchange.json(503, { live: false, hung, detail: hangDetail(hung) });
   }
 
   onStatus(exchange: Exchange, query: string): void {
-    this.#begin(exchange, query);
-    exchange.json(200, this.#requests.backend.status());
+    this.#whenStarted(exchange, query, () => exchange.json(200, this.#requests.backend.status()));
   }
 
   onMetrics(exchange: Exchange, query: string): void {
-    this.#begin(exchange, query);
+    this.#whenStarted(exchange, query, () => this.#sendMetrics(exchange));
+  }
+
+  #sendMetrics(exchange: Exchange): void {
     const { backend } = this.#requests;
     backend.metrics().then(
       ({ contentType, text }) => exchange.send(200, ["Content-Type", contentType], text),
@@ -54,9 +59,16 @@ export class NodeRequests {
     );
   }
 
-  #begin(exchange: Exchange, query: string): void {
+  #whenStarted(exchange: Exchange, query: string, respond: () => void): void {
+    const timeoutMs = this.#begin(exchange, query);
+    if (this.#requests.backend.isStarted()) respond();
+    else this.#requests.submit(exchange, { answer: respond }, { kind: "started" }, timeoutMs);
+  }
+
+  /** Validates the request, and returns its timeout in milliseconds. */
+  #begin(exchange: Exchange, query: string): number {
     parseQuery(query, noParameters);
     exchange.kind = "observe";
-    parseTimeoutMs(exchange.request.headers, this.#requests.options.defaultTimeoutMs);
+    return parseTimeoutMs(exchange.request.headers, this.#requests.options.defaultTimeoutMs);
   }
 }

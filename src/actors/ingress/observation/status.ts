@@ -5,15 +5,18 @@
 
 import type { Board } from "../../../actor/board.ts";
 import type { AdvertisedAddresses } from "../../../actor/context.ts";
+import type { WatchedActor } from "../../../actor/watchdog.ts";
 import { levelOf } from "../../../raft/members/configuration.ts";
 import type { Configuration } from "../../../raft/types.ts";
 import type { IngressConfig } from "../../protocol/config.ts";
 import type { LeadershipChanged, StateMismatch } from "../../protocol/ingress-raft.ts";
+import { voterAlarms } from "../../protocol/voter-alarm.ts";
 import { listMembers } from "../members/list.ts";
 import type { NodeView } from "../parts.ts";
 import type { ReadinessCheck } from "../request.ts";
 import { spaceAlarms } from "../writes/storage-full.ts";
 import { backupAgeMs } from "./backup-age.ts";
+import { runningRepairs } from "./repairs.ts";
 
 /** How old the state of a node may be that calls itself caught up. A node confirms how old it is every 200 ms. */
 const readyAgeMsMax = 3_000;
@@ -50,7 +53,8 @@ export function describeStatus(
     revision: board.get("revisionApplied"),
     compactedRevision: board.get("compactedRevision"),
     members: listMembers(node.leadership),
-    alarms: [...node.alarms.map(describeAlarm), ...spaceAlarms(node.space)],
+    alarms: [...node.alarms.map(describeAlarm), ...spaceAlarms(node.space), ...voterAlarms(node.health)],
+    repairs: runningRepairs(board),
     uptimeMs: Math.round(uptimeMs),
     /** Left out where this node makes none by itself. */
     backupAgeMs: backupAgeMs(board),
@@ -76,6 +80,11 @@ function describeAlarm({ kind, nodes, index }: StateMismatch): object {
   const [leader, member] = nodes;
   const detail = `after index ${index} the state of ${member} is not that of ${leader}, which leads: one of them is wrong`;
   return { kind, nodes, index, detail };
+}
+
+/** Why `GET /livez` fails. */
+export function hangDetail(hung: readonly WatchedActor[]): string {
+  return `these actors are hung: ${hung.join(", ")}. Check this node's disk, and restart the node`;
 }
 
 /** `nowMs` is of the clock that raft stamps `freshAtMs` with. */

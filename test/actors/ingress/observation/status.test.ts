@@ -32,6 +32,7 @@ function failing(memberIds: readonly string[], freshAtMs = nowMs - 100, voters =
       removed: false,
     },
     alarms: [],
+    health: [],
     space: { kind: "spaceChanged", refusing: false, short: [] },
   };
   return checkReadiness("n1", board, node, nowMs).flatMap(({ ok, name, detail }) => (ok ? [] : [`${name}: ${detail}`]));

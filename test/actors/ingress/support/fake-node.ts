@@ -93,6 +93,8 @@ export class FakeNode {
   readonly unreached: Set<string> = new Set();
   /** Replaces what raft does with a message; true when it was dealt with. */
   onMessage: (message: IngressToRaft) => boolean = () => false;
+  /** While true, raft has not started: `start` sends no leadership. */
+  isStarting = false;
   port = 0;
   readonly #channels = { raft: new MessageChannel(), store: new MessageChannel() };
   readonly #raft: Edge<IngressToRaft, RaftToIngress>;
@@ -122,7 +124,7 @@ export class FakeNode {
     node.#store.onMessages(() => node.#entered?.());
     const start = startIngressWith(() => Promise.resolve(node.view));
     node.#actor = await start(node.#context({ ...baseConfig, ...changes }));
-    node.tellLeadership();
+    if (!node.isStarting) node.tellLeadership();
     node.toIngressFromStore({ kind: "generationReady", generation: 1, path: "/memory", overtakenTerm: 0 });
     node.toIngressFromStore({ kind: "settingsChanged", whole: true, settings: [], appliedIndex: 0 });
     await entered;

@@ -57,6 +57,12 @@ export class ManualBackend implements Backend {
   loadFromProgram(_group: string, _key: string): ReturnType<Backend["loadFromProgram"]> {
     return Promise.resolve(null);
   }
+  isStarted(): boolean {
+    return true;
+  }
+  hungActors(): ReturnType<Backend["hungActors"]> {
+    return [];
+  }
   status(): object {
     return {};
   }

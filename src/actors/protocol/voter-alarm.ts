@@ -1,0 +1,40 @@
+/**
+ * @module
+ * The alarms that a leader raises for its voters, in the same words for `GET /status` and for the log.
+ */
+
+import type { NodeId } from "../../raft/types.ts";
+import type { MemberFault, MemberHealth } from "./ingress-raft.ts";
+
+export interface VoterAlarm {
+  readonly kind: `voter-${MemberFault}`;
+  readonly nodes: readonly [NodeId];
+  /** What is wrong, and what to do about it. */
+  readonly detail: string;
+}
+
+/** A learner raises no alarm, because no quorum depends on it. */
+export function voterAlarms(members: readonly MemberHealth[]): readonly VoterAlarm[] {
+  return members.flatMap((member): VoterAlarm[] => {
+    const { id, isVoter, fault } = member;
+    return isVoter && fault !== null ? [{ kind: `voter-${fault}`, nodes: [id], detail: detailOf(member, fault) }] : [];
+  });
+}
+
+function detailOf({ id, lagEntries, lagBytes }: MemberHealth, fault: MemberFault): string {
+  const risk = "so the cluster tolerates one failure less";
+  switch (fault) {
+    case "unreachable":
+      return (
+        `the voter ${id} does not respond, ${risk}. Start it, or check its network. If it is lost for good, run: ` +
+        `balsa member replace ${id}, or balsa member remove ${id}`
+      );
+    case "stalled":
+      return `the log or the store of the voter ${id} makes no progress, ${risk}. Check its disk, and restart it`;
+    case "lagging":
+      return (
+        `the voter ${id} is lagging by ${lagEntries} entries (at least ${lagBytes} bytes), ${risk}. Check its disk, ` +
+        "processor and network, or write less until it has caught up"
+      );
+  }
+}
