@@ -102,7 +102,9 @@ function observe(state: RaftActorState, core: RaftState, member: ProgressView, n
   else if (id === core.id ? health.isStalled : record.report?.stalled === true) fault = "stalled";
   // A learner is expected to be behind.
   else if (isVoter && record.lag?.isLagging === true) fault = "lagging";
-  return { id, isVoter, fault, lagEntries: Math.max(0, gap.target - gap.position), lagBytes: gap.bytes };
+  // A member that has acknowledged nothing to this leader is counted from the start of the log, not from index 0.
+  const lagEntries = Math.max(0, gap.target - (gap.position === 0 ? core.log.startIndex : gap.position));
+  return { id, isVoter, fault, lagEntries, lagBytes: gap.bytes };
 }
 
 function gapOf({ log }: RaftState, position: LogIndex): Gap {

@@ -13,6 +13,7 @@ describe("the raft actor tells ingress that it has taken proposals", () => {
   beforeEach(async () => {
     raft = await SteppedRaft.start(snapshotAt(5));
     await raft.elect();
+    await raft.turn({ kind: "tick" }); // A new leader publishes the health of its members.
     raft.toIngress.length = 0;
   });
 

@@ -208,6 +208,7 @@ describe("http: cluster", () => {
       "tls",
       "storage",
       "alarms",
+      "repairs",
       "httpAddr",
       "raftAddr",
     );
