@@ -14,7 +14,7 @@ import type {
 } from "../actors/protocol/config.ts";
 import { originUrl } from "../cache/origin-url.ts";
 import type { Beginning, DataDirectory } from "../storage/data-directory.ts";
-import { defaults, nodeLimits, raftOptions } from "./defaults.ts";
+import { defaults, nodeLimits, raftOptions, stateAgeMsMax } from "./defaults.ts";
 import type { NodeCalls } from "./node-calls.ts";
 import type { NodeCredentials } from "./node-credentials.ts";
 import type { ConnectionBounds } from "./open-files.ts";
@@ -108,6 +108,7 @@ function ingressConfig(makings: NodeMakings): IngressConfig {
     hasProgram: makings.hasProgram,
     ...(options.nodeToken === undefined ? {} : { nodeToken: options.nodeToken }),
     cacheConnectionsMax: connections.cacheConnectionsMax,
+    stateAgeMsMax: stateAgeMsMax(options),
     defaultTimeoutMs: nodeLimits.defaultTimeoutMs,
     slowRequestMs: options.slowRequestMs,
     leaseReads: options.leaseReads,

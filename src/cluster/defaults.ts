@@ -81,6 +81,14 @@ export function healSilenceMs({ tickMs, electionTimeoutTicks }: Pace): number {
   return 10 * tickMs * electionTimeoutTicks;
 }
 
+/**
+ * A healthy node confirms its state every two to four ticks, and may learn of a commit two ticks late. Below a second,
+ * pauses of the machine would matter more than ticks.
+ */
+export function stateAgeMsMax({ tickMs }: Pick<Pace, "tickMs">): number {
+  return Math.max(1_000, 10 * tickMs);
+}
+
 export function raftOptions(id: string, seed: number, pace: Pace & { readonly snapshotLogBytes: number }): RaftOptions {
   const { tickMs, electionTimeoutTicks } = pace;
   return {

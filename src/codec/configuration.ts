@@ -115,7 +115,7 @@ export function configurationFromWire(value: unknown): Configuration {
   };
 }
 
-function idsOf(value: unknown, name: string): readonly NodeId[] {
+export function idsOf(value: unknown, name: string): readonly NodeId[] {
   const ids = listOf(value, name);
   if (ids.length > membersMax) throw new CodecError(`${name} names more than ${membersMax}`, 0);
   const parsed = ids.map((id) => nodeIdOf(id, name));

@@ -5,7 +5,7 @@
  */
 
 import { CodecError } from "../codec/codec-error.ts";
-import { membersMax } from "../codec/configuration.ts";
+import { idsOf, membersMax } from "../codec/configuration.ts";
 import { booleanOf, integerOf, listOf, nodeIdOf, tupleOf, wholeOf } from "../codec/field.ts";
 import type { LogIndex, NodeId } from "../raft/types.ts";
 import { noticeOfRows, rowsOfNotice, type SpaceNotice, unaskedId } from "./space-notice.ts";
@@ -48,10 +48,36 @@ export interface ApplyReport {
 /** The cluster level from which an `ApplyReport` may be sent. */
 export const applyReportLevel = 5;
 
-export type ServiceMessage = InspectRequest | InspectResponse | StateMarkNotice | SpaceNotice | ApplyReport;
+/** Asks any member who the members are. Sent only by a node that knows a revoked id, so from level 5 on. */
+export interface MembersRequest {
+  readonly kind: "membersRequest";
+}
+
+/** The members as of the sender's applied index. */
+export interface MembersResponse {
+  readonly kind: "membersResponse";
+  readonly appliedIndex: LogIndex;
+  readonly ids: readonly NodeId[];
+}
+
+export type ServiceMessage =
+  | InspectRequest
+  | InspectResponse
+  | StateMarkNotice
+  | SpaceNotice
+  | ApplyReport
+  | MembersRequest
+  | MembersResponse;
 
 /** First items of their wire form; those of the core's messages are below. */
-export const serviceKinds = { inspectRequest: 32, inspectResponse: 33, stateMark: 34, applyReport: 35 } as const;
+export const serviceKinds = {
+  inspectRequest: 32,
+  inspectResponse: 33,
+  stateMark: 34,
+  applyReport: 35,
+  membersRequest: 36,
+  membersResponse: 37,
+} as const;
 
 export function serviceToWire(message: ServiceMessage): unknown {
   switch (message.kind) {
@@ -61,6 +87,10 @@ export function serviceToWire(message: ServiceMessage): unknown {
       return inspectResponseToWire(message.inspectId, message.progress);
     case "spaceNotice":
       return inspectResponseToWire(unaskedId, rowsOfNotice(message));
+    case "membersRequest":
+      return [serviceKinds.membersRequest];
+    case "membersResponse":
+      return [serviceKinds.membersResponse, message.appliedIndex, message.ids];
     case "stateMark":
       return [serviceKinds.stateMark, message.index, message.revision, message.stateHash];
     case "applyReport":
@@ -102,6 +132,13 @@ export function serviceFromWire(wire: readonly unknown[]): ServiceMessage | unde
         appliedIndex: wholeOf(appliedIndex, "appliedIndex"),
         stalled: booleanOf(stalled, "stalled"),
       };
+    }
+    case serviceKinds.membersRequest:
+      tupleOf(wire, 1, "membersRequest");
+      return { kind: "membersRequest" };
+    case serviceKinds.membersResponse: {
+      const [, appliedIndex, ids] = tupleOf(wire, 3, "membersResponse");
+      return { kind: "membersResponse", appliedIndex: wholeOf(appliedIndex, "appliedIndex"), ids: idsOf(ids, "ids") };
     }
     default:
       code satisfies never;

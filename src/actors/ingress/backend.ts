@@ -17,6 +17,8 @@ import type { Ticket } from "./ticket.ts";
 export interface Backend {
   /** The node at the other end of this connection, if its certificate has shown that it is one of the cluster. */
   nodeAt(socket: Socket): string | undefined;
+  /** The removed nodes whose certificates grant nothing; undefined when there are none. */
+  revokedNodes(): readonly string[] | undefined;
   /** The state of this node; undefined until it is open. */
   view(): StateView | undefined;
   /** Tokens and cache groups of the cluster. */

@@ -38,6 +38,7 @@ export function httpOptionsOf(config: IngressConfig): HttpOptions {
     connectionsMax: config.connectionsMax,
     refusedConnectionsMax: config.refusedConnectionsMax,
     watchesMax: config.watchesMax,
+    stateAgeMsMax: config.stateAgeMsMax,
     defaultTimeoutMs: config.defaultTimeoutMs,
     slowRequestMs: config.slowRequestMs,
     tls: config.httpTls,

@@ -81,6 +81,7 @@ export class PendingRequests {
   /** Asks the node; `answerer` is told the outcome. */
   submit(exchange: Exchange, answerer: Answerer, request: IngressRequest, timeoutMs: number): void {
     this.assertOpen();
+    this.access.requireNode(exchange);
     exchange.receiving = false;
     exchange.ticket = new ExchangeTicket(this, exchange, answerer);
     this.#waiting += 1;
@@ -170,6 +171,7 @@ export class PendingRequests {
       return exchange.refuse(outcome.code, outcome.detail);
     }
     if (outcome.kind === "redirect") return this.#redirect(exchange, outcome.httpAddr);
+    if (outcome.kind === "readable") this.access.requireNode(exchange);
     answerer.answer(exchange, outcome);
   }
 

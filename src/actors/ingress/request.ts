@@ -20,7 +20,12 @@ export interface JoiningMember {
 }
 
 /** What an operator, or a node itself, wants of the members. */
-export type MemberChange =
+export type MemberChange = MemberEdit & {
+  /** The node whose certificate authenticated the request, if any. */
+  readonly caller?: string;
+};
+
+type MemberEdit =
   | { readonly kind: "join"; readonly member: JoiningMember }
   | { readonly kind: "remove"; readonly nodeId: string }
   | { readonly kind: "promote"; readonly nodeId: string }

@@ -56,6 +56,7 @@ export class Router {
 
   /** The state may have moved on: whoever watches it is to see. Costs nothing when it has not. */
   wake(): void {
+    this.#requests.access.closeRevokedStreams();
     this.#subjects.watches.wake();
   }
 

@@ -231,6 +231,10 @@ class IngressThread implements RunningActor, Backend {
     return this.#nodes.idOf(socket, hosts);
   }
 
+  revokedNodes(): readonly string[] | undefined {
+    return this.#ingress.node.leadership.configuration.revoked;
+  }
+
   freshAtMs(): number {
     return this.#context.board.get("freshAtMs");
   }
@@ -286,7 +290,7 @@ class IngressThread implements RunningActor, Backend {
 
   readiness(): readonly ReadinessCheck[] {
     const { config, board } = this.#context;
-    return checkReadiness(config.identity.nodeId, board, this.#ingress.node, monotonicMs());
+    return checkReadiness(config, board, this.#ingress.node, monotonicMs());
   }
 
   async metrics(): Promise<{ readonly contentType: string; readonly text: string }> {

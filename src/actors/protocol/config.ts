@@ -113,6 +113,8 @@ export interface IngressConfig {
   readonly nodeToken?: string;
   /** To owners of cached keys and to origins. */
   readonly cacheConnectionsMax: number;
+  /** A node whose state is older than this has lost touch with its leader, and may have missed a revocation. */
+  readonly stateAgeMsMax: number;
   readonly defaultTimeoutMs: number;
   /** Requests that take so long are logged; 0 logs none. */
   readonly slowRequestMs: number;

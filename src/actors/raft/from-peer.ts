@@ -10,6 +10,7 @@ import { onPeerMark } from "./comparison.ts";
 import { onApplyReport } from "./health.ts";
 import type { RaftActorEffects } from "./input.ts";
 import { onInspected, ownView } from "./inspection.ts";
+import { onMembersRequest, onMembersResponse } from "./revoked-peers.ts";
 import { onSpaceNotice } from "./space.ts";
 import type { RaftActorState } from "./state.ts";
 
@@ -36,6 +37,10 @@ export function onService(
       return onSpaceNotice(state, from, message, effects);
     case "applyReport":
       return onApplyReport(state, from, message);
+    case "membersRequest":
+      return onMembersRequest(state.core, from, effects);
+    case "membersResponse":
+      return onMembersResponse(state, message);
     default:
       unreachable(message);
   }

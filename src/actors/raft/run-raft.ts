@@ -28,6 +28,7 @@ import { deferralMs, type RaftActorEffects, type RaftActorInput, type Seen } fro
 import { InquiryNews } from "./inquiry-news.ts";
 import { expectedIncarnation, hearsLeader } from "./known-incarnation.ts";
 import { ReceiveGauge } from "./receive-gauge.ts";
+import { isBarred } from "./revoked-peers.ts";
 import { showOnBoard } from "./show-on-board.ts";
 import { SnapshotTraffic } from "./snapshot-traffic.ts";
 import { SpaceNews } from "./space-news.ts";
@@ -103,7 +104,9 @@ export class RaftRunner {
         clusterLevel: () => levelOf(this.#state.core?.configuration ?? emptyConfiguration),
         hearsLeader: () => hearsLeader(this.#state),
         onSnapshotChunk: (from, message, offset, bytes, last) =>
-          this.#receiving.track(this.#snapshots.store({ from, snapshot: message.snapshot, offset, bytes, last })),
+          isBarred(this.#state, from)
+            ? Promise.reject(new Error(`${from} was removed from the cluster`))
+            : this.#receiving.track(this.#snapshots.store({ from, snapshot: message.snapshot, offset, bytes, last })),
         onLog: (level, message, fields) => supervisor.log(level, message, fields),
       },
       { queueBytesMax, frameBytesMax, connectionsMax, strangersMax },

@@ -14,6 +14,7 @@ import {
   type SnapshotMetadata,
   type Term,
 } from "../../raft/types.ts";
+import type { MembersResponse } from "../../transport/service-message.ts";
 import type { RaftConfig } from "../protocol/config.ts";
 import type { LeadershipChanged, ProposalAccepted } from "../protocol/ingress-raft.ts";
 import type { LogOpened } from "../protocol/raft-log.ts";
@@ -79,6 +80,9 @@ export interface RaftActorState {
   lastTransfer: number;
   /** Of the process that spoke last as the present leader, when that is another node. */
   leaderIncarnation: string;
+  /** The latest list of members that another node reported (`revoked-peers.ts`), and when one may be requested again. */
+  newestMembers: MembersResponse | null;
+  nextMembersRequestMs: number;
   /** When each member was heard last. */
   readonly heardAtMs: Map<NodeId, number>;
   /** Asks of ingress that wait for the leader's answer, by id: ticks left. */
@@ -118,6 +122,8 @@ export function createRaftActor(config: RaftConfig): RaftActorState {
     transfers: new Map(),
     lastTransfer: 0,
     leaderIncarnation: "",
+    newestMembers: null,
+    nextMembersRequestMs: 0,
     heardAtMs: new Map(),
     inspections: new Map(),
   };

@@ -19,6 +19,7 @@ import { reportToLeader } from "./health.ts";
 import { type FromPeer, noEffects, type RaftActorEffects, type RaftActorInput, type Seen } from "./input.ts";
 import { noteLeader } from "./known-incarnation.ts";
 import { confirmFreshness, onTick } from "./on-tick.ts";
+import { isBarred, onBarredMessage } from "./revoked-peers.ts";
 import { confirmConfiguration, showStatus } from "./show-status.ts";
 import { bootWhenOpened } from "./start-core.ts";
 import type { RaftActorState } from "./state.ts";
@@ -91,9 +92,10 @@ function onInput(
     case "fromStore":
       return onStore(state, input.message, effects);
     case "serviceFromPeer":
-      if (state.core === null || !speaksFor(state.core, input.from, input.incarnation)) return;
+      if (!acceptsService(state, input)) return;
       return onService(state, input.from, input.message, effects, nowMs);
     case "fromPeer":
+      if (isBarred(state, input.message.from)) return onBarredMessage(state, input.message, effects, nowMs);
       return onPeer(state, input, nowMs);
     case "peerUnreachable":
     case "peerDisconnected":
@@ -113,6 +115,16 @@ function onInput(
     default:
       unreachable(input);
   }
+}
+
+function acceptsService(
+  state: RaftActorState,
+  { from, incarnation, message }: Extract<RaftActorInput, { kind: "serviceFromPeer" }>,
+): boolean {
+  if (state.core === null || isBarred(state, from)) return false;
+  // These two are for a node whose configuration is old, and so are the incarnations in it.
+  if (message.kind === "membersRequest" || message.kind === "membersResponse") return true;
+  return speaksFor(state.core, from, incarnation);
 }
 
 function onPeer(state: RaftActorState, input: FromPeer, nowMs: number): void {

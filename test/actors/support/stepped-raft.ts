@@ -11,6 +11,7 @@ import {
   logActorOptions,
   turn,
 } from "../../../src/actors/log/log-actor.ts";
+import type { RaftConfig } from "../../../src/actors/protocol/config.ts";
 import type { RaftToIngress } from "../../../src/actors/protocol/ingress-raft.ts";
 import type { RaftToStore } from "../../../src/actors/protocol/raft-store.ts";
 import type { RaftActorEffects, RaftActorInput, SendSnapshot } from "../../../src/actors/raft/input.ts";
@@ -32,15 +33,12 @@ export function snapshotAt(lastIncludedIndex: number): SnapshotMetadata {
 }
 
 export class SteppedRaft {
-  /** Its directory has the name that `memberOf` gives it. */
-  readonly state: RaftActorState = createRaftActor({
-    ...configOf("n1", false),
-    identity: { nodeId: "n1", clusterId: "stepped", incarnation: "n1" },
-  });
+  readonly state: RaftActorState;
   readonly files: MemoryLogFiles;
   /** All that was said so far. */
   readonly toStore: RaftToStore[] = [];
   readonly toPeers: Message[] = [];
+  readonly serviceToPeers: RaftActorEffects["serviceToPeers"] = [];
   /** A frame a turn that had something to say. */
   readonly toIngress: (readonly RaftToIngress[])[] = [];
   readonly sendSnapshots: SendSnapshot[] = [];
@@ -54,13 +52,16 @@ export class SteppedRaft {
   readonly #storage: SegmentLog;
   #nowMs = 0;
 
-  private constructor(files: MemoryLogFiles, storage: SegmentLog, log: LogActor) {
+  private constructor(files: MemoryLogFiles, storage: SegmentLog, log: LogActor, config: Partial<RaftConfig>) {
+    // Its directory has the name that `memberOf` gives it.
+    const identity = { nodeId: "n1", clusterId: "stepped", incarnation: "n1" };
+    this.state = createRaftActor({ ...configOf("n1", false), identity, ...config });
     this.files = files;
     this.#storage = storage;
     this.#log = log;
   }
 
-  static async start(snapshot: SnapshotMetadata): Promise<SteppedRaft> {
+  static async start(snapshot: SnapshotMetadata, config: Partial<RaftConfig> = {}): Promise<SteppedRaft> {
     const files = new MemoryLogFiles();
     const before = new SegmentLog(files);
     await before.open();
@@ -71,7 +72,7 @@ export class SteppedRaft {
     ]);
     const storage = new SegmentLog(files);
     const { actor, effects } = createLogActor(await storage.open(), logActorOptions);
-    const raft = new SteppedRaft(files, storage, actor);
+    const raft = new SteppedRaft(files, storage, actor, config);
     const { lastIncludedIndex: appliedIndex, lastIncludedTerm: appliedTerm, configuration } = snapshot;
     await raft.turn(...effects.replies.map((message) => ({ kind: "fromLog", message }) as const), {
       kind: "fromStore",
@@ -104,6 +105,7 @@ export class SteppedRaft {
       this.toStore.push(...effects.toStore);
       if (effects.toIngress.length > 0) this.toIngress.push(effects.toIngress);
       this.toPeers.push(...effects.toPeers.map(({ message }) => message));
+      this.serviceToPeers.push(...effects.serviceToPeers);
       this.sendSnapshots.push(...effects.sendSnapshots);
       if (effects.beginsDeferral) this.deferralsBegun += 1;
       waiting = await this.#write(effects);

@@ -21,42 +21,46 @@ export type Right = "none" | "observe" | "admin" | "data";
 /** Calls `onCaughtUp` once this node has applied everything that was answered anywhere before now; else refuses. */
 export type CatchUp = (exchange: Exchange, onCaughtUp: () => void) => void;
 
-/** A node whose state is older may not know of a token that was revoked. */
-const staleMsMax = 1_000;
-
 export class Access {
   readonly #backend: Backend;
   readonly #mode: TokenMode;
   readonly #localTokenHash: Uint8Array;
+  readonly #stateAgeMsMax: number;
   #hadTokens = false;
+  /** The list that open responses were last checked against. */
+  #revokedNodes: readonly string[] | undefined;
   readonly #tokens: TokenTable;
   readonly #open: OpenAnswers;
   readonly #catchUp: CatchUp;
 
   constructor(
     backend: Backend,
-    { tokens, localTokenHash }: Pick<HttpOptions, "tokens" | "localTokenHash">,
+    { tokens, localTokenHash, stateAgeMsMax }: Pick<HttpOptions, "tokens" | "localTokenHash" | "stateAgeMsMax">,
     catchUp: CatchUp,
   ) {
     this.#backend = backend;
     this.#catchUp = catchUp;
     this.#mode = tokens;
     this.#localTokenHash = localTokenHash;
+    this.#stateAgeMsMax = stateAgeMsMax;
     this.#tokens = new TokenTable(backend.settings);
-    this.#open = new OpenAnswers((exchange) => exchange.grant !== undefined && this.#tokens.isValid(exchange.grant));
+    this.#open = new OpenAnswers(({ grant, node }) =>
+      grant === undefined ? !this.#isRevoked(node) : this.#tokens.isValid(grant),
+    );
     backend.settings.onChange("tokens", () => this.#open.look());
   }
 
   /**
-   * Finds out who sends the request, and whether they may use this route. False when this node does not know the token:
-   * then `admitLater` decides. Throws UNAUTHENTICATED and FORBIDDEN.
+   * Finds out who sends the request, and whether they may use this route. False when this node does not know the token,
+   * or knows the certificate as revoked: then `admitLater` decides. Throws UNAUTHENTICATED and FORBIDDEN.
    */
   admit(exchange: Exchange, right: Right): boolean {
     if (this.#mode === "off" || right === "none") return true;
     const { headers, socket } = exchange.request;
     if (headers.authorization === undefined) {
-      exchange.sender = this.#backend.nodeAt(socket) ?? "";
-      if (exchange.sender !== "" || this.#mode === "accepted") return true;
+      const node = this.#backend.nodeAt(socket);
+      if (node !== undefined) return this.#admitNode(exchange, node, right) || this.#mode === "accepted";
+      if (this.#mode === "accepted") return true;
       throw new BalsaError(
         "UNAUTHENTICATED",
         "this cluster takes requests with a token: Authorization: Bearer <token>",
@@ -75,17 +79,56 @@ export class Access {
     return true;
   }
 
+  /** A node's certificate grants everything. False when it is revoked. */
+  #admitNode(exchange: Exchange, node: string, right: Right): boolean {
+    if (this.#isRevoked(node)) return false;
+    if (this.#mode === "required") {
+      if (!this.#backend.isStarted())
+        throw new BalsaError("TOO_STALE", "this node has not read yet which nodes were removed");
+      // Unlike a write with a token, one with a certificate is not authorized again when it is applied.
+      if (right !== "observe") this.#requireFresh("certificates");
+    }
+    exchange.node = node;
+    exchange.sender = node;
+    exchange.onOpen = (open) => this.#open.follow(open);
+    return true;
+  }
+
+  #isRevoked(node: string): boolean {
+    return this.#backend.revokedNodes()?.includes(node) ?? false;
+  }
+
+  /** Throws UNAUTHENTICATED if the request came with a node's certificate that has been revoked since. */
+  requireNode({ node }: Exchange): void {
+    if (node !== "" && this.#isRevoked(node)) throw revokedCertificate(node);
+  }
+
+  /** Cuts the open responses of nodes that were removed since the last call. */
+  closeRevokedStreams(): void {
+    const revoked = this.#backend.revokedNodes();
+    if (revoked === this.#revokedNodes) return;
+    this.#revokedNodes = revoked;
+    this.#open.look();
+  }
+
   /**
-   * For a token that this node does not know. It may have been made a moment ago, or while this node was away: what is
-   * refused with 401 is not tried at another node. So this one catches up first. `onAdmitted` answers the request.
+   * For a token that this node does not know, or a revoked certificate. The token may have been created, or the node added,
+   * a moment ago, and a client does not retry a 401 at another node. So this node catches up first. `onAdmitted` serves
+   * the request.
    */
   admitLater(exchange: Exchange, right: Right, onAdmitted: () => void): void {
     const { headers, socket } = exchange.request;
-    const credential = Credential.of(socket, headers.authorization ?? "");
+    const { authorization } = headers;
+    const node = authorization === undefined ? this.#backend.nodeAt(socket) : undefined;
     this.#catchUp(exchange, () => {
-      const grant = this.#tokens.grantOf(credential);
-      if (grant === undefined) throw wrongToken();
-      this.#enter(exchange, grant, right);
+      if (node === undefined) {
+        const grant = this.#tokens.grantOf(Credential.of(socket, authorization ?? ""));
+        if (grant === undefined) throw wrongToken();
+        this.#enter(exchange, grant, right);
+      } else if (!this.#admitNode(exchange, node, right)) {
+        exchange.sender = `removed node ${node}`;
+        throw revokedCertificate(node);
+      }
       onAdmitted();
     });
   }
@@ -117,15 +160,16 @@ export class Access {
     return isOwn ? undefined : authorization;
   }
 
-  /** A node that has not heard a leader for a second lets nobody read by a token that may be revoked by now. */
+  /** A node that has lost touch with its leader serves no read for a token that may be revoked by now. */
   requireCurrent({ grant }: Exchange): void {
-    if (grant === undefined) return;
+    if (grant !== undefined) this.#requireFresh("tokens");
+  }
+
+  #requireFresh(credentials: "tokens" | "certificates"): void {
     const freshAtMs = this.#backend.freshAtMs();
-    if (freshAtMs !== 0 && this.#backend.nowMs() - freshAtMs <= staleMsMax) return;
-    throw new BalsaError(
-      "NO_LEADER",
-      "this node has heard no leader for a second, and cannot tell which tokens are valid",
-    );
+    if (freshAtMs !== 0 && this.#backend.nowMs() - freshAtMs <= this.#stateAgeMsMax) return;
+    const detail = `this node has heard no leader for ${this.#stateAgeMsMax / 1_000} s, and cannot tell which ${credentials} are valid`;
+    throw new BalsaError("NO_LEADER", detail);
   }
 
   /**
@@ -157,6 +201,11 @@ function forbiddenDetail({ name, token }: Grant, asked: Asked): string {
   if (isAllowed(asked, { ...rights, read: everything })) return `${who} has no right to read all of this`;
   if (isAllowed(asked, { ...rights, write: everything })) return `${who} has no right to write all of this`;
   return `${who} has no right to read and write all of this`;
+}
+
+function revokedCertificate(node: string): BalsaError {
+  const detail = `${node} was removed from this cluster: its certificate grants nothing until an admin runs balsa member add ${node}`;
+  return new BalsaError("UNAUTHENTICATED", detail);
 }
 
 function wrongToken(): BalsaError {

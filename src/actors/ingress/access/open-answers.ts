@@ -1,6 +1,6 @@
 /**
  * @module
- * Answers by token that go on: watches, streams, backups. They are cut when the token is revoked or over.
+ * Open responses: watches, streams, backups. They are cut when their token or certificate is revoked, or the token expires.
  */
 
 import type { Exchange } from "../http/exchange.ts";

@@ -86,7 +86,12 @@ export class MemberRequests implements Answerer {
     const timeoutMs = this.#begin(exchange, query, membershipTimeoutMs);
     const isAsked = exchange.request.headers["balsa-timeout"] !== undefined;
     const reachMsMax = isAsked ? timeoutMs : defaultTimeoutMs;
-    this.#receive(exchange, timeoutMs, (body) => ({ kind: "changeMembers", change: changeOf(body), reachMsMax }));
+    const caller = exchange.node === "" ? null : { caller: exchange.node };
+    this.#receive(exchange, timeoutMs, (body) => ({
+      kind: "changeMembers",
+      change: { ...changeOf(body), ...caller },
+      reachMsMax,
+    }));
   }
 
   /** Checks what all changes have in common; gives how long this one may take. */

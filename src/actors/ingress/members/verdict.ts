@@ -4,7 +4,8 @@
  */
 
 import type { ErrorCode } from "../../../errors/codes.ts";
-import { isVoter } from "../../../raft/members/configuration.ts";
+import { isVoter, levelOf } from "../../../raft/members/configuration.ts";
+import { isRevoked, revocationLevel } from "../../../raft/members/revocation.ts";
 import type { Configuration, ConfigurationStep, Member } from "../../../raft/types.ts";
 import type { LeadershipChanged, MemberProgress } from "../../protocol/ingress-raft.ts";
 import type { JoiningMember, MemberChange } from "../request.ts";
@@ -39,11 +40,17 @@ const riskPatienceMs = 2_000;
 const wait: Verdict = { kind: "wait" };
 
 export function judge(change: MemberChange, circumstances: Circumstances): Verdict {
+  const { caller } = change;
+  if (caller !== undefined && isRevoked(circumstances.leadership.configuration, caller)) {
+    // After a proposal, 401 would wrongly say that nothing was applied.
+    const code = circumstances.accepted ? "TIMEOUT" : "UNAUTHENTICATED";
+    return { kind: "refused", code, detail: `${caller} was removed while its request waited` };
+  }
   switch (change.kind) {
     case "join":
       return judgeJoin(change.member, circumstances);
     case "remove":
-      return judgeRemove(change.nodeId, circumstances);
+      return judgeRemove(change, circumstances);
     case "promote":
       return judgePromote(change.nodeId, circumstances);
     case "update":
@@ -109,11 +116,21 @@ function awaitPromotion(nodeId: string, { leadership, progress, reachMsMax }: Ci
   return { kind: "hold", code: "TIMEOUT", detail, withinMs: reachMsMax };
 }
 
-function judgeRemove(nodeId: string, { leadership, progress, accepted }: Circumstances): Verdict {
+type Removal = Extract<MemberChange, { kind: "remove" }>;
+
+/** A node that removes itself is being repaired, and needs its certificate to join again. */
+function removalStep({ nodeId, caller }: Removal, configuration: Configuration): ConfigurationStep {
+  const revokes = caller !== nodeId && levelOf(configuration) >= revocationLevel;
+  return { kind: "remove", nodeId, ...(revokes ? { revokes } : null) };
+}
+
+function judgeRemove(removal: Removal, { leadership, progress, accepted }: Circumstances): Verdict {
+  const { nodeId } = removal;
   const { configuration, leaderId } = leadership;
+  const step = removalStep(removal, configuration);
   if (memberOf(configuration, nodeId) === null) return judgeAbsence(nodeId, accepted);
   const others = configuration.voters.filter((id) => id !== nodeId);
-  if (!configuration.voters.includes(nodeId)) return { kind: "propose", step: { kind: "remove", nodeId } };
+  if (!configuration.voters.includes(nodeId)) return { kind: "propose", step };
   if (others.length === 0) return { kind: "refused", code: "LAST_VOTER", detail: `${nodeId} is the last voter` };
   if (progress === null) return wait;
   const alive = others.filter((id) => progress.get(id)?.healthy === true);
@@ -122,7 +139,7 @@ function judgeRemove(nodeId: string, { leadership, progress, accepted }: Circums
     const detail = `without ${nodeId}, ${alive.length} of ${others.length} voters would be healthy, and no quorum (not: ${dead})`;
     return { kind: "hold", code: "QUORUM_AT_RISK", detail, withinMs: riskPatienceMs };
   }
-  if (leaderId !== nodeId) return { kind: "propose", step: { kind: "remove", nodeId } };
+  if (leaderId !== nodeId) return { kind: "propose", step };
   const matchOf = (id: string): number => progress.get(id)?.matchIndex ?? 0;
   return { kind: "transferFirst", transferees: alive.sort((a, b) => matchOf(b) - matchOf(a)) };
 }

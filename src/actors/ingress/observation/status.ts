@@ -18,8 +18,8 @@ import { spaceAlarms } from "../writes/storage-full.ts";
 import { backupAgeMs } from "./backup-age.ts";
 import { runningRepairs } from "./repairs.ts";
 
-/** How old the state of a node may be that calls itself caught up. A node confirms how old it is every 200 ms. */
-const readyAgeMsMax = 3_000;
+/** How old the state of a ready node may be, unless slow ticks allow more (`IngressConfig.stateAgeMsMax`). */
+const readyAgeMs = 3_000;
 
 export function describeStatus(
   config: IngressConfig,
@@ -89,7 +89,7 @@ export function hangDetail(hung: readonly WatchedActor[]): string {
 
 /** `nowMs` is of the clock that raft stamps `freshAtMs` with. */
 export function checkReadiness(
-  nodeId: string,
+  { identity, stateAgeMsMax }: Pick<IngressConfig, "identity" | "stateAgeMsMax">,
   board: Board,
   node: Readonly<NodeView>,
   nowMs: number,
@@ -104,7 +104,7 @@ export function checkReadiness(
       ok: leaderId !== null,
       detail: leaderId === null ? withoutLeader(node.leadership) : `${leaderId} leads in term ${term}`,
     },
-    checkMember(nodeId, configuration),
+    checkMember(identity.nodeId, configuration),
     {
       name: "state",
       ok: node.readable,
@@ -113,7 +113,7 @@ export function checkReadiness(
     {
       name: "applied",
       // Its own commit index would not do: a follower that lags far behind does not know how far.
-      ok: freshAtMs > 0 && ageMs <= readyAgeMsMax,
+      ok: freshAtMs > 0 && ageMs <= Math.max(readyAgeMs, stateAgeMsMax),
       detail:
         freshAtMs === 0
           ? `applied up to ${appliedIndex}, and no leader has confirmed yet that this is new`

@@ -4,6 +4,7 @@ import { Board, createBoardMemory } from "../../../../src/actor/board.ts";
 import { checkReadiness } from "../../../../src/actors/ingress/observation/status.ts";
 import type { NodeView } from "../../../../src/actors/ingress/parts.ts";
 import { emptyConfiguration, type Member } from "../../../../src/raft/types.ts";
+import { baseConfig } from "../support/fake-node.ts";
 
 const member: Member = { httpAddr: "h:1", raftAddr: "h:2", incarnation: "", standing: "voter" };
 
@@ -35,7 +36,9 @@ function failing(memberIds: readonly string[], freshAtMs = nowMs - 100, voters =
     health: [],
     space: { kind: "spaceChanged", refusing: false, short: [] },
   };
-  return checkReadiness("n1", board, node, nowMs).flatMap(({ ok, name, detail }) => (ok ? [] : [`${name}: ${detail}`]));
+  return checkReadiness(baseConfig, board, node, nowMs).flatMap(({ ok, name, detail }) =>
+    ok ? [] : [`${name}: ${detail}`],
+  );
 }
 
 describe("ingress: readiness", () => {

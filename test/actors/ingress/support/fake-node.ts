@@ -59,6 +59,7 @@ export const baseConfig: IngressConfig = {
   localTokenHash: new Uint8Array(32),
   hasProgram: false,
   cacheConnectionsMax: 64,
+  stateAgeMsMax: 1000,
   defaultTimeoutMs: 5000,
   slowRequestMs: 0,
   leaseReads: false,

@@ -26,6 +26,9 @@ export class ManualBackend implements Backend {
   nodeAt(): undefined {
     return undefined;
   }
+  revokedNodes(): readonly string[] {
+    return [];
+  }
   freshAtMs(): number {
     return 0;
   }
@@ -99,6 +102,7 @@ export const manualOptions: HttpOptions = {
   connectionsMax: 50,
   refusedConnectionsMax: 5,
   watchesMax: 40,
+  stateAgeMsMax: 1000,
   defaultTimeoutMs: 5000,
   slowRequestMs: 0,
   headersTimeoutMs: 100,

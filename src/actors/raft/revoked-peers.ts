@@ -1,0 +1,56 @@
+/**
+ * @module
+ * Keeps a peer with a revoked certificate out of Raft. Its connection stays open only to tell it that it was removed.
+ *
+ * This node's configuration may be out of date: the id may have been added again, and may lead by now. So a node that
+ * hears no leader asks the members that it knows, and admits the peer if one of them lists it at a later index.
+ */
+
+import { memberIds } from "../../raft/members/configuration.ts";
+import { answerRemoved } from "../../raft/members/removal.ts";
+import { isRevoked } from "../../raft/members/revocation.ts";
+import type { Message } from "../../raft/message.ts";
+import type { RaftState } from "../../raft/state.ts";
+import type { NodeId } from "../../raft/types.ts";
+import type { MembersResponse } from "../../transport/service-message.ts";
+import type { RaftActorEffects } from "./input.ts";
+import { hearsLeader } from "./known-incarnation.ts";
+import type { RaftActorState } from "./state.ts";
+
+/**
+ * Without TLS an id proves nothing, so no peer is barred. The current leader never is: a node that replays the log passes
+ * through removals that later entries undo.
+ */
+export function isBarred({ core, config, newestMembers }: RaftActorState, peer: NodeId): boolean {
+  if (core === null || config.peerTls.mode === "off") return false;
+  if (!isRevoked(core.configuration, peer) || core.leaderId === peer) return false;
+  return (
+    newestMembers === null || newestMembers.appliedIndex <= core.log.appliedIndex || !newestMembers.ids.includes(peer)
+  );
+}
+
+/** Drops the message. Asks the members at most once a tick, however much the peer sends. */
+export function onBarredMessage(
+  state: RaftActorState,
+  message: Message,
+  effects: RaftActorEffects,
+  nowMs: number,
+): void {
+  const { core } = state;
+  if (core === null) return;
+  answerRemoved(core, message);
+  if (hearsLeader(state) || nowMs < state.nextMembersRequestMs) return;
+  state.nextMembersRequestMs = nowMs + state.config.options.tickMs;
+  for (const to of memberIds(core.configuration)) {
+    if (to !== core.id) effects.serviceToPeers.push({ to, message: { kind: "membersRequest" } });
+  }
+}
+
+export function onMembersRequest({ configuration, log }: RaftState, from: NodeId, effects: RaftActorEffects): void {
+  const message = { kind: "membersResponse", appliedIndex: log.appliedIndex, ids: memberIds(configuration) } as const;
+  effects.serviceToPeers.push({ to: from, message });
+}
+
+export function onMembersResponse(state: RaftActorState, response: MembersResponse): void {
+  if (response.appliedIndex > (state.newestMembers?.appliedIndex ?? 0)) state.newestMembers = response;
+}
