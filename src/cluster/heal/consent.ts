@@ -23,7 +23,8 @@ export function obstacleFor(id: string, members: readonly ListedMember[]): strin
   const others = members.filter((member) => member.id !== id);
   if (others.every(({ matchIndex }) => matchIndex === null)) return "no leader answers";
   if (own?.healthy === true) return `the leader still hears a process that calls itself ${id}`;
-  const joining = others.find((member) => member.joining);
+  // A learner that does not respond may never catch up. It is in no quorum, so the check below does not depend on it.
+  const joining = others.find((member) => member.joining && member.healthy);
   if (joining !== undefined) return `${joining.id} is catching up, and one member at a time is refilled`;
   const voters = members.filter(({ role }) => role === "voter");
   const silent = others.filter(({ role, healthy }) => role === "voter" && !healthy);

@@ -8,6 +8,7 @@ function member(id: string, more: Partial<ListedMember> = {}): ListedMember {
 }
 
 const silent = { healthy: false };
+const unreached = { ...silent, role: "learner", joining: true } as const;
 const lost = member("n3", silent);
 
 describe("a member that has lost its data", () => {
@@ -29,6 +30,21 @@ describe("a member that has lost its data", () => {
       "waits while another is refilled",
       [member("n1"), member("n2"), lost, member("n4", { role: "learner", joining: true })],
       "n4 is catching up, and one member at a time is refilled",
+    ],
+    [
+      "goes on past a joining member that was never reached",
+      [member("n1"), member("n2"), lost, member("n4", { ...unreached, matchIndex: 0 })],
+      null,
+    ],
+    [
+      "goes on past a joining member that has stopped halfway",
+      [member("n1"), member("n2"), lost, member("n4", unreached)],
+      null,
+    ],
+    [
+      "still needs a quorum of voters beside such a member",
+      [member("n1"), lost, member("n4", unreached)],
+      "the others alone are no quorum",
     ],
     [
       "goes on past one that is silent, when enough others answer",
