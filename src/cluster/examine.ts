@@ -17,6 +17,7 @@ import { SnapshotDirectory } from "../storage/snapshot/snapshot-directory.ts";
 import { configurationIn } from "../storage/state/configuration-in.ts";
 import { StateGenerations } from "../storage/state/state-generations.ts";
 import { whileAtRest } from "./directory-claim.ts";
+import { readRecord } from "./heal/record.ts";
 import { Keepers } from "./keepers.ts";
 import { withLogHere } from "./log-here.ts";
 import { threadEntry } from "./package-files.ts";
@@ -72,7 +73,12 @@ async function examineCopy(copy: string, original: string): Promise<Examination>
   const log = await examineLog(directory, identity).catch((cause: unknown) => messageOf(cause));
   if (typeof log === "string") add("log", log, true);
   else add("log", `entries ${log.logStart.index + 1} to ${log.lastIndex}, term ${log.hardState.currentTerm}`);
-  const others = await examineState(directory, typeof log === "string" ? null : log, add);
+  const others = await examineState(directory, identity, typeof log === "string" ? null : log, add);
+  const { divergence } = await readRecord(copy);
+  if (divergence !== undefined) {
+    add("log", "it has committed entries that its cluster lacks", true);
+    return { findings, advice: divergence };
+  }
   const isLogLost = findings.some(({ part, isDamaged }) => part === "log" && isDamaged);
   return {
     findings,
@@ -104,7 +110,12 @@ async function examineLog(
 type Add = (part: Part, text: string, isDamaged?: boolean) => void;
 
 /** Gives the other members that the state names. */
-async function examineState(directory: DataDirectory, log: LogOpened | null, add: Add): Promise<readonly string[]> {
+async function examineState(
+  directory: DataDirectory,
+  owner: DirectoryIdentity,
+  log: LogOpened | null,
+  add: Add,
+): Promise<readonly string[]> {
   const jobs = new PoolJobs(threadEntry("job").href);
   const keepers = new Keepers();
   try {
@@ -113,7 +124,7 @@ async function examineState(directory: DataDirectory, log: LogOpened | null, add
       const { reason } = await jobs.inspectSnapshot(snapshots.pathOf(id));
       add("snapshots", `up to entry ${id.index}${reason === null ? "" : `: ${reason}`}`, reason !== null);
     }
-    const generations = new StateGenerations(directory.stateDirectory, snapshots, keepers, jobs);
+    const generations = new StateGenerations({ directory: directory.stateDirectory, owner }, snapshots, keepers, jobs);
     const opened = await generations.open();
     for (const warning of opened.warnings) add("state", warning, true);
     const { appliedIndex, revision } = opened.meta;

@@ -13,6 +13,7 @@ import { decodeMeta } from "../../kv/meta.ts";
 import type { WantedRows } from "../../kv/read-ahead.ts";
 import type { Row, RowChanges } from "../../kv/row.ts";
 import { type EntryId, emptyConfiguration, type SnapshotMetadata } from "../../raft/types.ts";
+import type { NodeIdentity } from "../../storage/data-directory.ts";
 import { isDiskFull } from "../../storage/disk-space.ts";
 import { removeDurably } from "../../storage/files.ts";
 import type { StateSize } from "../../storage/reserve.ts";
@@ -24,6 +25,7 @@ import { SnapshotStoppedError, writeSnapshot } from "../../storage/snapshot/writ
 import { configurationIn } from "../../storage/state/configuration-in.ts";
 import { DroppedSpace, type SpaceBounds, spaceBounds } from "../../storage/state/dropped-space.ts";
 import { KnownRows } from "../../storage/state/known-rows.ts";
+import { isSameSnapshot, removeForeignSnapshots } from "../../storage/state/ownership.ts";
 import { type RedoBatch, RedoFile } from "../../storage/state/redo-file.ts";
 import type { OpenedGeneration, StateGenerations } from "../../storage/state/state-generations.ts";
 import type { ReadSnapshotChunk, StoreSnapshotChunk } from "../protocol/raft-store.ts";
@@ -32,6 +34,7 @@ import type { Generation, StoreInput, StoreTask } from "./input.ts";
 import { Reclaim } from "./reclaim.ts";
 
 export interface StoreDiskParts {
+  readonly owner: NodeIdentity;
   readonly generations: StateGenerations;
   readonly snapshots: SnapshotDirectory;
   readonly incoming: IncomingSnapshot;
@@ -262,7 +265,12 @@ export class StoreDisk {
   /** In turn with the chunks: it must not remove what comes in under the same name meanwhile. */
   #keepSnapshot(snapshot: SnapshotMetadata | null): Promise<void> {
     const id = snapshot === null ? null : idOf(snapshot);
-    const kept = this.#storing.then(() => this.#parts.snapshots.keepRecorded(id));
+    const { snapshots, owner, log } = this.#parts;
+    const kept = this.#storing.then(async () => {
+      for (const path of await removeForeignSnapshots(snapshots, owner, snapshot))
+        log("warn", `${path} was removed: the log does not need it, and it does not list this node`);
+      await snapshots.keepRecorded(id);
+    });
     this.#storing = kept.catch(() => undefined);
     return kept;
   }
@@ -272,11 +280,14 @@ export class StoreDisk {
     const id = idOf(snapshot);
     const path = await this.#parts.snapshots.takeOn(id);
     this.#outgoing.reset();
-    const { reason } = await this.#parts.jobs.inspectSnapshot(path).catch((cause: unknown) => {
+    const { header, reason } = await this.#parts.jobs.inspectSnapshot(path).catch((cause: unknown) => {
       throw new StorageError(`cannot read the snapshot ${path}`, { cause });
     });
     // The log begins after it: what it held is nowhere else on this node.
-    if (reason !== null) throw new LostDataError(`the snapshot ${path} is needed and cannot be used: ${reason}`);
+    if (header === null || !isSameSnapshot(header.metadata, snapshot))
+      throw new LostDataError(
+        `the snapshot ${path} is needed and cannot be used: ${reason ?? "it is another cluster's"}`,
+      );
     this.#next = this.#live(await this.#parts.generations.buildFrom(id));
     return { kind: "built", generation: generationOf(this.#next) };
   }

@@ -14,6 +14,7 @@ import { historyAgeMax, historyRevisionsMin } from "../../kv/trim.ts";
 import { IncomingSnapshot } from "../../storage/snapshot/incoming-snapshot.ts";
 import { PoolJobs } from "../../storage/snapshot/jobs.ts";
 import { SnapshotDirectory } from "../../storage/snapshot/snapshot-directory.ts";
+import { newestOwnSnapshot } from "../../storage/state/ownership.ts";
 import { redoBytesMax } from "../../storage/state/redo-file.ts";
 import { StateGenerations } from "../../storage/state/state-generations.ts";
 import type { StoreConfig } from "../protocol/config.ts";
@@ -37,13 +38,19 @@ export const startStore: StartActor<StoreConfig> = async (context) => {
   keepShapesOf(...storeSamples());
   const jobs = new PoolJobs(config.jobEntry);
   const snapshots = await SnapshotDirectory.open(config.snapshotDirectory);
-  const generations = new StateGenerations(config.stateDirectory, snapshots, context.supervisor, jobs);
+  const generations = new StateGenerations(
+    { directory: config.stateDirectory, owner: config.identity },
+    snapshots,
+    context.supervisor,
+    jobs,
+  );
   const opened = await generations.open();
   for (const warning of opened.warnings) context.supervisor.log("warn", warning, { node: config.identity.nodeId });
   const incoming = new IncomingSnapshot(snapshots, jobs);
   const space = new SpaceWatch([config.stateDirectory, config.snapshotDirectory, config.logDirectory], context);
   const disk = new StoreDisk(
     {
+      owner: config.identity,
       generations,
       snapshots,
       incoming,
@@ -60,7 +67,7 @@ export const startStore: StartActor<StoreConfig> = async (context) => {
     ageMax: historyAgeMax,
     revisionsMin: historyRevisionsMin,
   };
-  const [newest] = await snapshots.list();
+  const newest = await newestOwnSnapshot(snapshots, config.identity);
   const options = { origin: config.origin, limits, batchEntriesMax, itemsPerStep, dueRowsMax, redoBytesMax };
   return new RunningStore(context, { disk, space }, createStore(options, disk.current(), newest?.index ?? 0));
 };

@@ -13,6 +13,7 @@ import type { SnapshotMetadata } from "../../raft/types.ts";
 import type { DataDirectory, DirectoryIdentity } from "../../storage/data-directory.ts";
 import { PoolJobs } from "../../storage/snapshot/jobs.ts";
 import { SnapshotDirectory } from "../../storage/snapshot/snapshot-directory.ts";
+import { listsOwner } from "../../storage/state/ownership.ts";
 import { WitnessFile } from "../../storage/witness-file.ts";
 import { defaults } from "../defaults.ts";
 import { threadEntry } from "../package-files.ts";
@@ -61,7 +62,8 @@ async function snapshotOfState(
     const { configuration, appliedIndex } = opened;
     if ((configuration.level ?? 1) < levelMin || configuration.voters.every((id) => id === identity.nodeId))
       return null;
-    const { newest } = await (await SnapshotDirectory.open(snapshotDirectory)).newestValid(jobs);
+    const snapshots = await SnapshotDirectory.open(snapshotDirectory);
+    const { newest } = await snapshots.newestValid(jobs, (found) => listsOwner(found.configuration, identity));
     return newest?.metadata.lastIncludedIndex === appliedIndex ? newest.metadata : null;
   } catch (cause) {
     if (cause instanceof StorageError) return null;

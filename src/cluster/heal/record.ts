@@ -13,6 +13,8 @@ export interface HealingRecord {
   readonly loss: string | null;
   /** The incarnation that the cluster was asked to give up, and whether it was to stay a learner; null: none yet. */
   readonly givenUp: { readonly incarnation: string; readonly learner: boolean } | null;
+  /** Why no node may start on this directory again: its log contradicts the cluster's. Absent otherwise. */
+  readonly divergence?: string;
   /** Milliseconds since 1970, of each time that it was healed lately. */
   readonly healedAt: readonly number[];
 }
@@ -39,14 +41,20 @@ export async function noteLoss(directory: string, loss: string): Promise<void> {
   await writeRecord(directory, { ...(await readRecord(directory)), loss });
 }
 
+/** For all later starts. */
+export async function noteDivergence(directory: string, divergence: string): Promise<void> {
+  await writeRecord(directory, { ...(await readRecord(directory)), divergence });
+}
+
 function pathIn(directory: string): string {
   return join(directory, "healing.json");
 }
 
 function isRecord(value: unknown): value is HealingRecord {
   if (typeof value !== "object" || value === null) return false;
-  const { loss, givenUp, healedAt } = value as Readonly<Record<string, unknown>>;
+  const { loss, givenUp, divergence, healedAt } = value as Readonly<Record<string, unknown>>;
   if (loss !== null && typeof loss !== "string") return false;
+  if (divergence !== undefined && typeof divergence !== "string") return false;
   if (givenUp !== null && !isGivenUp(givenUp)) return false;
   return Array.isArray(healedAt) && healedAt.every((time) => typeof time === "number");
 }

@@ -12,7 +12,7 @@
 import { type FileHandle, open, readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { StorageError } from "../../errors/balsa-error.ts";
-import type { EntryId } from "../../raft/types.ts";
+import type { EntryId, SnapshotMetadata } from "../../raft/types.ts";
 import { errorCode, makeDirectoryDurably, removeDurably, renameDurably } from "../files.ts";
 import type { SnapshotHeader } from "./format.ts";
 import type { SnapshotJobs } from "./jobs.ts";
@@ -75,15 +75,16 @@ export class SnapshotDirectory {
     return join(this.path, `incoming-${id.index}-${id.term}`);
   }
 
-  /** The newest file that verifies, and those that do not, by name. */
+  /** The newest file that verifies and is accepted, and those that do not verify, by name. */
   async newestValid(
     jobs: SnapshotJobs,
+    accepts: (metadata: SnapshotMetadata) => boolean = () => true,
   ): Promise<{ readonly newest: SnapshotHeader | null; readonly damaged: readonly string[] }> {
     const damaged: string[] = [];
     for (const id of await this.list()) {
       const { header, reason } = await jobs.inspectSnapshot(this.pathOf(id));
-      if (header !== null) return { newest: header, damaged };
-      damaged.push(`${this.pathOf(id)}: ${reason ?? "damaged"}`);
+      if (header === null) damaged.push(`${this.pathOf(id)}: ${reason ?? "damaged"}`);
+      else if (accepts(header.metadata)) return { newest: header, damaged };
     }
     return { newest: null, damaged };
   }

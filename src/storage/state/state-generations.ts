@@ -6,14 +6,16 @@
 
 import { readdir, realpath } from "node:fs/promises";
 import { join } from "node:path";
-import { StorageError } from "../../errors/balsa-error.ts";
+import { StartError, StorageError } from "../../errors/balsa-error.ts";
 import { isError, messageOf } from "../../errors/caught.ts";
 import type { StateMeta } from "../../kv/meta.ts";
-import type { EntryId } from "../../raft/types.ts";
+import { type EntryId, emptyConfiguration } from "../../raft/types.ts";
+import type { NodeIdentity } from "../data-directory.ts";
 import { makeDirectoryDurably } from "../files.ts";
 import type { SnapshotJobs } from "../snapshot/jobs.ts";
 import { restoreSnapshot } from "../snapshot/restore-snapshot.ts";
 import type { SnapshotDirectory } from "../snapshot/snapshot-directory.ts";
+import { configurationIn } from "./configuration-in.ts";
 import {
   generationPath,
   makeGeneration,
@@ -22,6 +24,7 @@ import {
   writeCurrentGeneration,
 } from "./generation.ts";
 import { LevelStateStorage } from "./level-state-storage.ts";
+import { listsOwner, readClusterId, writeClusterId } from "./ownership.ts";
 import { RedoFile } from "./redo-file.ts";
 import { verifyAndRedo, verifyState } from "./verify.ts";
 
@@ -51,8 +54,15 @@ export class StateGenerations {
   readonly #snapshots: SnapshotDirectory;
   readonly #keeper: StateKeeper;
   readonly #jobs: SnapshotJobs;
+  readonly #owner: NodeIdentity;
 
-  constructor(directory: string, snapshots: SnapshotDirectory, keeper: StateKeeper, jobs: SnapshotJobs) {
+  constructor(
+    { directory, owner }: { readonly directory: string; readonly owner: NodeIdentity },
+    snapshots: SnapshotDirectory,
+    keeper: StateKeeper,
+    jobs: SnapshotJobs,
+  ) {
+    this.#owner = owner;
     this.#directory = directory;
     this.#snapshots = snapshots;
     this.#keeper = keeper;
@@ -62,17 +72,20 @@ export class StateGenerations {
   /**
    * The valid generation if it is a true prefix, whatever snapshots lie there. What they hold beyond it is in the log, or
    * raft asks for the snapshot that the log starts after. Otherwise a new generation, from the newest snapshot that
-   * verifies, or empty. The log then replays what is missing.
+   * verifies and lists this directory, or empty. The log then replays what is missing.
+   *
+   * Throws a StartError, and changes nothing, if the state names another cluster.
    */
   async open(): Promise<OpenedState> {
     await makeDirectoryDurably(this.#directory);
     const warnings: string[] = [];
     const current = await readCurrentGeneration(this.#directory);
-    if (current !== null) await removeOtherGenerations(this.#directory, current);
     const existing = current === null ? null : await this.#openExisting(current, warnings);
     if (existing !== null) return { ...existing, warnings };
 
-    const { newest, damaged } = await this.#snapshots.newestValid(this.#jobs);
+    const { newest, damaged } = await this.#snapshots.newestValid(this.#jobs, ({ configuration }) =>
+      listsOwner(configuration, this.#owner),
+    );
     warnings.push(...damaged);
     const rebuilt =
       newest === null
@@ -108,6 +121,7 @@ export class StateGenerations {
     await this.#keeper.keep(path);
     const storage = await LevelStateStorage.open(path);
     await fill(storage);
+    await writeClusterId(path, this.#owner.clusterId);
     await writeCurrentGeneration(this.#directory, generation);
     const verification = await verifyState(storage);
     if (verification.kind === "damaged")
@@ -118,8 +132,16 @@ export class StateGenerations {
   async #openExisting(generation: number, warnings: string[]): Promise<OpenedGeneration | null> {
     const directory = generationPath(this.#directory, generation);
     await makeDirectoryDurably(directory);
+    const clusterId = await readClusterId(directory);
+    if (clusterId !== null && clusterId !== this.#owner.clusterId) {
+      throw new StartError(
+        `${this.#directory} holds the state of cluster ${clusterId}, and this node belongs to ${this.#owner.clusterId}: ` +
+          "move that folder away, and start the node again. It then rebuilds its own state",
+      );
+    }
+    await removeOtherGenerations(this.#directory, generation);
     const path = await realpath(directory);
-    const opened = (await this.#damageOf(path)) ?? (await this.#tryOpen(path));
+    const opened = (await this.#damageOf(path)) ?? (await this.#tryOpen(path, clusterId !== null));
     if (typeof opened !== "string") return { generation, path, ...opened };
     warnings.push(`the state in ${path} is rebuilt from snapshot and log: ${opened}`);
     return null;
@@ -139,7 +161,7 @@ export class StateGenerations {
   }
 
   /** Or why it is not to be believed. Throws for whatever a new generation would meet as well, as a full disk. */
-  async #tryOpen(path: string): Promise<Pick<OpenedGeneration, "storage" | "meta"> | string> {
+  async #tryOpen(path: string, namesCluster: boolean): Promise<Pick<OpenedGeneration, "storage" | "meta"> | string> {
     let storage: LevelStateStorage | null = null;
     let reason: string;
     try {
@@ -147,8 +169,12 @@ export class StateGenerations {
       storage = await LevelStateStorage.open(path);
       const redo = new RedoFile(path);
       const verification = await verifyAndRedo(storage, redo).finally(() => redo.close());
-      if (verification.kind === "prefix") return { storage, meta: verification.meta };
-      reason = verification.reason;
+      if (verification.kind === "prefix" && (namesCluster || (await this.#adopt(path, storage))))
+        return { storage, meta: verification.meta };
+      reason =
+        verification.kind === "prefix"
+          ? "it may be another cluster's, since it does not list this node"
+          : verification.reason;
     } catch (error) {
       if (!isDamage(error)) {
         await this.#giveUp(path, storage);
@@ -158,6 +184,13 @@ export class StateGenerations {
     }
     await this.#giveUp(path, storage);
     return reason;
+  }
+
+  /** Writes the cluster id into a generation that lacks it. False, and nothing is written, if it does not list this directory. */
+  async #adopt(path: string, storage: LevelStateStorage): Promise<boolean> {
+    if (!listsOwner(configurationIn(storage) ?? emptyConfiguration, this.#owner)) return false;
+    await writeClusterId(path, this.#owner.clusterId);
+    return true;
   }
 
   async #giveUp(path: string, storage: LevelStateStorage | null): Promise<void> {

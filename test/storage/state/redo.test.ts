@@ -11,13 +11,29 @@ import { LevelStateView } from "../../../src/storage/state/level-state-view.ts";
 import { type RedoBatch, RedoFile } from "../../../src/storage/state/redo-file.ts";
 import { StateGenerations } from "../../../src/storage/state/state-generations.ts";
 import { finished } from "../../kv/support.ts";
-import { apply, batchOptions, bytes, cleansUp, cleanUp, del, put, TestKeeper, temporaryDirectory } from "./support.ts";
+import {
+  apply,
+  batchOptions,
+  bytes,
+  cleansUp,
+  cleanUp,
+  del,
+  owner,
+  put,
+  TestKeeper,
+  temporaryDirectory,
+} from "./support.ts";
 
 /** A state with `a` and `b`. A batch that changes the one and deletes the other is in its redo file alone. */
 async function withPendingBatch(changes: Partial<RedoBatch> = {}) {
   const home = await temporaryDirectory();
   const snapshots = await SnapshotDirectory.open(join(home, "snapshots"));
-  const generations = new StateGenerations(join(home, "state"), snapshots, new TestKeeper(), inlineJobs);
+  const generations = new StateGenerations(
+    { directory: join(home, "state"), owner },
+    snapshots,
+    new TestKeeper(),
+    inlineJobs,
+  );
   const opened = await generations.open();
   const { meta: written } = await apply(opened.storage, opened.meta, [put("a", "1"), put("b", "1")]);
   const options = { ...batchOptions, readAhead: new ReadAhead() };

@@ -30,6 +30,7 @@ import {
   cleanUp,
   configurationEntry,
   metadataOf,
+  owner,
   put,
   TestKeeper,
   temporaryDirectory,
@@ -50,7 +51,7 @@ async function home(at?: string): Promise<Home> {
     path: join(path, "state"),
     keeper,
     snapshots,
-    generations: new StateGenerations(join(path, "state"), snapshots, keeper, inlineJobs),
+    generations: new StateGenerations({ directory: join(path, "state"), owner }, snapshots, keeper, inlineJobs),
   };
 }
 
@@ -92,7 +93,7 @@ describe("generations of the state", () => {
     for (let copy = 1000; copy < 1300; copy++) await copyFile(join(first.path, table), join(first.path, `${copy}.ldb`));
     const jobs = new PoolJobs(new URL("../../../threads/job.cjs", import.meta.url).href);
     cleanUp(() => jobs.close());
-    const second = await new StateGenerations(path, snapshots, keeper, jobs).open();
+    const second = await new StateGenerations({ directory: path, owner }, snapshots, keeper, jobs).open();
     cleanUp(() => generations.close(second));
     expect(second).to.deep.include({ meta, warnings: [], generation: first.generation });
   });

@@ -89,6 +89,8 @@ export function del(key: string): MachineEntry {
   return { kind: "command", term: 1, time: 5, command: { origin, sequence: ++sequence, operation } };
 }
 
+export const owner = { nodeId: "n1", clusterId: "cluster", incarnation: "a" };
+
 export const configuration: Configuration = { ...emptyConfiguration, voters: ["n1", "n2"] };
 
 export function configurationEntry(): MachineEntry {
