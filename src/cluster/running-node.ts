@@ -19,9 +19,9 @@ import { announce, meetMembers } from "./announce.ts";
 import type { ProgramCaches } from "./cache-options.ts";
 import { checkActor, checkCuts, checkDuration } from "./check-arguments.ts";
 import { healSilenceMs } from "./defaults.ts";
-import { isLoss, LostFounderError } from "./heal/loss.ts";
+import { isDivergence, isLoss, LostFounderError } from "./heal/loss.ts";
 import { joinOrReclaim } from "./heal/reclaim.ts";
-import { noteLoss } from "./heal/record.ts";
+import { noteDivergence, noteLoss } from "./heal/record.ts";
 import { beginAnew, removeSetAside } from "./heal/set-aside.ts";
 import type { JsonAnswer, Method } from "./http-exchange.ts";
 import { join } from "./join.ts";
@@ -259,6 +259,7 @@ export class RunningNode implements BalsaNode {
     try {
       await this.#crew.terminate();
       if (isLoss(cause) && !this.#isTemporary) await noteLoss(this.data, cause.failure.message);
+      if (isDivergence(cause) && !this.#isTemporary) await noteDivergence(this.data, cause.failure.message);
       await this.#release();
       if (cause instanceof LostFounderError && !this.#isTemporary) {
         const { clusterId, begin } = cause;
@@ -347,7 +348,9 @@ function startErrorOf(cause: unknown): unknown {
   if (!(cause instanceof ActorEndedError)) return cause;
   const { name, message } = cause.failure;
   if (isLoss(cause)) return new LostDataError(message, { cause });
-  return name === "StartError" || name === "StorageError" ? new StartError(message, { cause }) : cause;
+  return name === "StartError" || name === "StorageError" || isDivergence(cause)
+    ? new StartError(message, { cause })
+    : cause;
 }
 
 function seed(): number {

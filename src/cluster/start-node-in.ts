@@ -101,7 +101,8 @@ async function startOn(start: Start): Promise<RunningNode> {
   const { options, calls } = start;
   const isEmptied = await healIdentity(options, calls);
   const directory = await openDataDirectory(options.data, { nodeId: options.id });
-  const { loss } = await readRecord(directory.path);
+  const { loss, divergence } = await readRecord(directory.path);
+  if (divergence !== undefined) throw new StartError(divergence);
   try {
     if (loss !== null && options.heal) throw new LostDataError(loss);
     const node = await startIn(directory, start);

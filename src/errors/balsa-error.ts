@@ -41,6 +41,14 @@ export class LostDataError extends StorageError {
   }
 }
 
+/** This node's log has committed entries that its cluster lacks. It must stop, and no repair may touch its files. */
+export class DivergedError extends StorageError {
+  constructor(message: string) {
+    super(message);
+    this.name = "DivergedError";
+  }
+}
+
 /** What the operator gave cannot be started with: one line that says what and how to mend it. */
 export class StartError extends Error {
   constructor(message: string, options?: { cause: unknown }) {

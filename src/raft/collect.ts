@@ -14,6 +14,7 @@ import { beginReadRound } from "./reads/read-index.ts";
 import { notePace } from "./replication/commit-notice.ts";
 import { sendDueRound } from "./replication/heartbeat-request.ts";
 import { replicatedIndex, sendDueAppends } from "./replication/replication.ts";
+import { announceHistory } from "./set-back/contradiction.ts";
 import { continueInquiry } from "./set-back/inquiry.ts";
 import type { RaftState } from "./state.ts";
 
@@ -36,6 +37,7 @@ export function collect(state: RaftState, { patient, thrifty = false }: CollectO
     beginReadRound(state);
     sendDueRound(state, thrifty);
     sendDueAppends(state, thrifty);
+    announceHistory(state);
     leaveWhenDone(state);
   }
   continueBootScan(state);

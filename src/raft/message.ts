@@ -6,6 +6,7 @@
  * `prevLogIndex`, so that one to a follower that is still being probed costs nothing.
  */
 
+import type { History } from "./set-back/history.ts";
 import type { Reach, Start } from "./set-back/witness.ts";
 import type { ConfigurationChange, Entry, EntryId, LogIndex, NodeId, SnapshotMetadata, Term } from "./types.ts";
 
@@ -176,6 +177,8 @@ export interface WitnessResponse extends Envelope {
   readonly committed: EntryId;
   /** Who votes, as the sender has applied it, or after changes that its log holds beyond that. */
   readonly voters: readonly Voter[];
+  /** From level 5 on. */
+  readonly history?: History;
 }
 
 export interface Voter {
@@ -187,6 +190,8 @@ export interface Voter {
 export interface WitnessNotice extends Envelope {
   readonly kind: "witnessNotice";
   readonly reaches: readonly WitnessedReach[];
+  /** From level 5 on. */
+  readonly history?: History;
 }
 
 export interface WitnessedReach {

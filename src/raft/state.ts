@@ -16,6 +16,7 @@ import { type Acknowledged, noneAcknowledged } from "./replication/acknowledge.t
 import { type AppendPace, noPace } from "./replication/commit-notice.ts";
 import type { Progress } from "./replication/progress.ts";
 import type { Throttle } from "./replication/throttle.ts";
+import type { CommittedTerm } from "./set-back/history.ts";
 import { createWitness, firstInquiry, type Inquiry } from "./set-back/inquiry-state.ts";
 import type { Start, Witnessed } from "./set-back/witness.ts";
 import type {
@@ -236,6 +237,10 @@ export interface RaftState {
   /** The last change of members that is known to be committed, and the memory after which that is not forgotten; 0: it is. */
   committedChange: EntryId | null;
   changeRecordId: number;
+  /** The newest terms in which entries were committed, ascending (`history.ts`). */
+  committedTerms: readonly CommittedTerm[];
+  /** A leader that is ignored in that term, since its history contradicts that of this node's own leader; null: none. */
+  rival: { readonly nodeId: NodeId; readonly term: Term } | null;
   /** Votes go only to logs that reach so far: the end of the longest one, when this disk was found to be set back. */
   floor: EntryId | null;
   /** This process, and those before it on the same directory. */

@@ -40,7 +40,7 @@ import { onAppendEntriesRequest, onHeartbeatRequest } from "./replication/append
 import { advanceCommit, progressOfMember } from "./replication/commit.ts";
 import { hastenHeartbeat } from "./replication/heartbeat-request.ts";
 import { advanceMatch, becomeProbe } from "./replication/progress.ts";
-import { isContradicted } from "./set-back/contradiction.ts";
+import { isContradicted, isOfRival } from "./set-back/contradiction.ts";
 import { dropFloor, isOfWitness, noticeContradiction, onRemembered, onWitnessMessage } from "./set-back/inquiry.ts";
 import { onInstallSnapshotRequest, onSnapshotInstalled, onSnapshotSent, onSnapshotTaken } from "./snapshot.ts";
 import type { RaftState } from "./state.ts";
@@ -113,6 +113,7 @@ function receive(state: RaftState, message: Message, { incarnation }: Server): v
   if (isOfWitness(message)) return onWitnessMessage(state, message, incarnation);
   // Until it is known what this disk once held, nothing is promised and nothing acknowledged.
   if (state.inquiry !== null) return;
+  if (isOfRival(state, message)) return;
   if (isContradicted(state, message)) return noticeContradiction(state, message.from);
   if (!settleTerm(state, message)) return;
   switch (message.kind) {

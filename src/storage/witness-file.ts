@@ -31,8 +31,9 @@ export class WitnessFile implements WitnessStorage {
     this.#incarnation = incarnation;
   }
 
-  async write({ start, startsBefore, floor, isSetBack, committedChange, witnessed }: WitnessRecord): Promise<void> {
-    const kept = { start, startsBefore, floor, isSetBack, committedChange, witnessed };
+  async write(record: WitnessRecord): Promise<void> {
+    const { start, startsBefore, floor, isSetBack, committedChange, committedTerms = [], witnessed } = record;
+    const kept = { start, startsBefore, floor, isSetBack, committedChange, committedTerms, witnessed };
     const contents = { formatVersion, incarnation: this.#incarnation, ...kept };
     const whole = { ...contents, checksum: checksumOf(contents) };
     await writeFileDurably(this.#path, Buffer.from(`${JSON.stringify(whole, null, 2)}\n`));
@@ -60,9 +61,9 @@ export function nextStart(before: WitnessRecord | null, token: number): BootWitn
   if (before === null) {
     return { start, startsBefore: [], floor: null, isSetBack: false, committedChange: null, witnessed: [] };
   }
-  const { floor, isSetBack, committedChange, witnessed } = before;
+  const { floor, isSetBack, committedChange, committedTerms = [], witnessed } = before;
   const startsBefore = [...before.startsBefore, before.start].slice(-startsMax);
-  return { start, startsBefore, floor, isSetBack, committedChange, witnessed };
+  return { start, startsBefore, floor, isSetBack, committedChange, committedTerms, witnessed };
 }
 
 function objectOf(text: string): Readonly<Record<string, unknown>> {

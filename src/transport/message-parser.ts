@@ -185,9 +185,7 @@ const parsers: { readonly [Kind in Message["kind"]]: Parser<Extract<Message, { r
     return { ...envelopeOf(wire), ...witnessResponseFrom(wire) };
   },
   witnessNotice(wire) {
-    const { from, to, term } = envelopeOf(wire);
-    const { kind, reaches } = witnessNoticeFrom(wire);
-    return { kind, from, to, term, reaches };
+    return { ...envelopeOf(wire), ...witnessNoticeFrom(wire) };
   },
 };
 

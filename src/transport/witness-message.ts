@@ -1,13 +1,14 @@
 /**
  * @module
  * The wire form of what nodes ask and tell each other of their disks (`src/raft/set-back/inquiry.ts`): what follows on
- * `[kind, from, to, term]`. Nodes speak of it from level 2 on.
+ * `[kind, from, to, term]`. Nodes speak of it from level 2 on. From level 5 on, responses and notices end with a history.
  */
 
 import { CodecError } from "../codec/codec-error.ts";
 import { membersMax } from "../codec/configuration.ts";
 import { booleanOf, incarnationOf, listOf, nodeIdOf, tupleOf, wholeOf } from "../codec/field.ts";
 import type { WitnessMessage, WitnessNotice, WitnessRequest, WitnessResponse } from "../raft/message.ts";
+import { type History, historyTermsMax } from "../raft/set-back/history.ts";
 import type { Start } from "../raft/set-back/witness.ts";
 
 type WithoutEnvelope<Message> = Omit<Message, "from" | "to" | "term">;
@@ -30,10 +31,14 @@ export function witnessToWire(message: WitnessMessage): readonly unknown[] {
         committed.term,
         committed.index,
         voters,
+        ...historyToWire(message.history),
       ];
     }
     case "witnessNotice":
-      return [message.reaches.map(({ nodeId, incarnation, index }) => [nodeId, incarnation, index])];
+      return [
+        message.reaches.map(({ nodeId, incarnation, index }) => [nodeId, incarnation, index]),
+        ...historyToWire(message.history),
+      ];
   }
 }
 
@@ -52,10 +57,10 @@ export function witnessRequestFrom(wire: readonly unknown[]): WithoutEnvelope<Wi
 export function witnessResponseFrom(wire: readonly unknown[]): WithoutEnvelope<WitnessResponse> {
   const [, , , , token, holdsLess, reachTerm, reachIndex, startKnown, lastTerm, lastIndex, ...more] = tupleOf(
     wire,
-    14,
+    wire.length > 14 ? 15 : 14,
     "witnessResponse",
   );
-  const [committedTerm, committedIndex, voters] = more;
+  const [committedTerm, committedIndex, voters, history] = more;
   return {
     kind: "witnessResponse",
     token: wholeOf(token, "token"),
@@ -71,11 +76,12 @@ export function witnessResponseFrom(wire: readonly unknown[]): WithoutEnvelope<W
       const [nodeId, incarnation] = tupleOf(value, 2, "voter");
       return { nodeId: nodeIdOf(nodeId, "voter id"), incarnation: incarnationOf(incarnation, "voter incarnation") };
     }),
+    ...(wire.length > 14 ? { history: historyFrom(history) } : {}),
   };
 }
 
 export function witnessNoticeFrom(wire: readonly unknown[]): WithoutEnvelope<WitnessNotice> {
-  const [, , , , value] = tupleOf(wire, 5, "witnessNotice");
+  const [, , , , value, history] = tupleOf(wire, wire.length > 5 ? 6 : 5, "witnessNotice");
   const reaches = membersOf(value, "reaches").map((row) => {
     const [nodeId, incarnation, index] = tupleOf(row, 3, "reach");
     return {
@@ -84,7 +90,38 @@ export function witnessNoticeFrom(wire: readonly unknown[]): WithoutEnvelope<Wit
       index: wholeOf(index, "reach index"),
     };
   });
-  return { kind: "witnessNotice", reaches };
+  return { kind: "witnessNotice", reaches, ...(wire.length > 5 ? { history: historyFrom(history) } : {}) };
+}
+
+/** One field, or none. */
+function historyToWire(history: History | undefined): readonly unknown[] {
+  if (history === undefined) return [];
+  const terms = history.terms.map(({ term, token, firstIndex, previousTerm }) => [
+    term,
+    token,
+    firstIndex,
+    previousTerm,
+  ]);
+  return [[history.token, history.committed.term, history.committed.index, terms]];
+}
+
+function historyFrom(value: unknown): History {
+  const [ownToken, committedTerm, committedIndex, list] = tupleOf(value, 4, "history");
+  const rows = listOf(list, "history terms");
+  if (rows.length > historyTermsMax) throw new CodecError(`a history of more than ${historyTermsMax} terms`, 0);
+  return {
+    token: wholeOf(ownToken, "history token"),
+    committed: { term: wholeOf(committedTerm, "history term"), index: wholeOf(committedIndex, "history index") },
+    terms: rows.map((row) => {
+      const [term, token, firstIndex, previousTerm] = tupleOf(row, 4, "committed term");
+      return {
+        term: wholeOf(term, "committed term"),
+        token: wholeOf(token, "committed term token"),
+        firstIndex: wholeOf(firstIndex, "firstIndex"),
+        previousTerm: wholeOf(previousTerm, "previousTerm"),
+      };
+    }),
+  };
 }
 
 function membersOf(value: unknown, name: string): readonly unknown[] {

@@ -1,13 +1,15 @@
-import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { freePorts } from "../../scripts/ports.ts";
+import { examine } from "../../src/cluster/examine.ts";
 import { type BalsaNode, type NodeOptions, startNode } from "../../src/cluster/index.ts";
+import { levelMax } from "../../src/codec/level.ts";
 import { BalsaError } from "../../src/errors/balsa-error.ts";
 import type { WitnessRecord } from "../../src/raft/set-back/witness.ts";
-import { failureOf, untilTrue } from "../support/until.ts";
+import { failureOf, until, untilTrue } from "../support/until.ts";
 
 const ids = ["n1", "n2", "n3"] as const;
 type Id = (typeof ids)[number];
@@ -55,10 +57,13 @@ describe("an old copy of a data directory that is put back", function () {
     await Promise.all(Array.from({ length: 50 }, (_, at) => client.put(`${prefix}/${at}`, prefix)));
   }
 
+  function recordOf(id: Id): WitnessRecord {
+    return JSON.parse(readFileSync(join(directory, id, "witness.json"), "utf8")) as WitnessRecord;
+  }
+
   /** Entries of the log of `id` that `by` has on its disk as having been there. */
   function knownIndex(by: Id, id: Id): number {
-    const { witnessed } = JSON.parse(readFileSync(join(directory, by, "witness.json"), "utf8")) as WitnessRecord;
-    return witnessed.find(({ nodeId }) => nodeId === id)?.reach.index ?? 0;
+    return recordOf(by).witnessed.find(({ nodeId }) => nodeId === id)?.reach.index ?? 0;
   }
 
   it("costs nothing that was acknowledged, also with the leader gone and the third node behind", async () => {
@@ -85,5 +90,36 @@ describe("an old copy of a data directory that is put back", function () {
       for await (const { key } of node.client.list({ prefix: "on two/" })) keys.push(key);
       expect(keys, node.id).to.have.length(50);
     }
+  });
+
+  it("stops the node with the last copy of lost writes, now and at later starts, and leaves its log", async () => {
+    await until("the level is raised", async () => {
+      const { level } = (await (await fetch(`${nodeOf("n1").httpUrl}/status`)).json()) as { level: number };
+      return level === levelMax ? level : undefined;
+    });
+    await write("before");
+    await end(...ids);
+    cpSync(join(directory, "n1"), join(directory, "copy"), { recursive: true });
+    await Promise.all([await start("n1"), await start("n3")].map((node) => node.ready()));
+    await nodeOf("n3").client.put("k", "first timeline");
+    await untilTrue("n3 has recorded the term", () => {
+      return recordOf("n3").committedTerms?.at(-1)?.term === nodeOf("n3").standing.term;
+    });
+    await end("n1", "n3");
+    rmSync(join(directory, "n1"), { recursive: true });
+    cpSync(join(directory, "copy"), join(directory, "n1"), { recursive: true });
+    await Promise.all([await start("n1"), await start("n2")].map((node) => node.ready()));
+    await write("second timeline");
+
+    const advice = /n3 has committed entries that its cluster, led by n[12], lacks.*--join/;
+    expect(String(await failureOf(start("n3").then(({ closed }) => closed)))).to.match(advice);
+    await write("afterwards");
+    await end("n1", "n2");
+    expect(String(await failureOf(start("n3"))), "also without the others").to.match(advice);
+    expect((await examine(join(directory, "n3"))).advice).to.match(advice);
+    const segments = join(directory, "n3", "log", "segments");
+    expect(
+      readdirSync(segments).some((name) => readFileSync(join(segments, name)).includes("first timeline")),
+    ).to.equal(true);
   });
 });

@@ -138,6 +138,10 @@ export class Cluster implements Surroundings {
   afterRaftTurn(process: SimulatedProcess, effects: RaftActorEffects): void {
     this.#raftWatch.after(process, effects);
     this.#readWatch.after(process, effects);
+    // Only copies that the others can notice are put back, so committed histories never conflict.
+    const { core } = process.raft;
+    const accuser = core?.inquiry?.contradictedBy ?? core?.rival?.nodeId ?? null;
+    this.world.check(accuser === null, "no sound node finds a contradiction", () => `${process.id} with ${accuser}`);
     if (process.machine.isSetBack) this.#noteForgiven(process);
     const installs = effects.toLog.some(({ kind }) => kind === "reset");
     if (installs && this.world.hits("crashWhileInstalling")) this.#crashSoon(process);

@@ -20,9 +20,9 @@ export class WitnessDisk implements WitnessStorage {
     return Promise.resolve(this.record);
   }
 
-  write({ start, startsBefore, floor, isSetBack, committedChange, witnessed }: WitnessRecord): Promise<void> {
+  write(record: WitnessRecord): Promise<void> {
     return this.#disk.done("writes", () => {
-      this.record = { start, startsBefore, floor, isSetBack, committedChange, witnessed };
+      this.record = record;
     });
   }
 }

@@ -11,6 +11,10 @@ export function isLoss(cause: unknown): cause is ActorEndedError {
   return cause instanceof ActorEndedError && cause.failure.name === "LostDataError";
 }
 
+export function isDivergence(cause: unknown): cause is ActorEndedError {
+  return cause instanceof ActorEndedError && cause.failure.name === "DivergedError";
+}
+
 /** The node founded a cluster, because its directory was lost, and has found the one that it is a member of. */
 export class LostFounderError extends StartError {
   readonly clusterId: string;

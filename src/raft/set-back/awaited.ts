@@ -70,8 +70,8 @@ function hasAnsweredItself({ answers }: Inquiry, { nodeId, incarnation }: Voter)
 export function isBeyondForgiving(state: RaftState): boolean {
   const { inquiry, options } = state;
   if (inquiry === null || inquiry.setBack === null || inquiry.isForgiven) return false;
-  // The next start has to know that neither log nor state is to be kept.
-  if (inquiry.isWrong) return inquiry.noticeId === 0;
+  // A refill would delete entries that may exist nowhere else.
+  if (inquiry.contradictedBy !== null) return false;
   if (inquiry.waitedTicks < forgivingTimeouts * options.electionTimeoutTicks) return false;
   // An id that is named twice counts once, for its later directory.
   const voters = presentVoters(state, inquiry);

@@ -2,18 +2,60 @@
  * @module
  * What proves that this node has committed entries that its cluster does not have.
  *
- * That cannot be in Raft (§5.4, Leader Completeness). It happens when a disk is set back to a time when the node was the only
- * voter: there is nobody to ask, and it goes on alone. It may even lead in a term that it has led in before. Its log can
- * never follow the cluster's again, so its cluster has to refill it.
+ * That cannot be in Raft (§5.4, Leader Completeness). It happens after an old copy of a directory went unnoticed: either the
+ * copy was the only voter and continued alone, or it formed a quorum with nodes that had missed the same entries. Such a log
+ * can never follow the cluster's again, and it may be the last copy of acknowledged writes. So its node stops.
  */
 
-import type { RaftLog } from "../log/log.ts";
+import { committedEntryId, type RaftLog } from "../log/log.ts";
 import { termAt } from "../log/term-runs.ts";
-import type { Message } from "../message.ts";
+import type { Message, WitnessNotice } from "../message.ts";
 import { isOfLeader } from "../message-traits.ts";
 import type { RaftState } from "../state.ts";
 import type { EntryId } from "../types.ts";
+import { addTerms, areExclusive, conflictsWith, hasHistory, historyField, recordOwnTerm } from "./history.ts";
 import { votersOf } from "./voters-known.ts";
+import { remember } from "./witness.ts";
+
+/**
+ * Sends a leader's history ahead of the other messages of this turn: to all members when its term has first committed, and to
+ * each that has not acknowledged anything yet. So a follower compares before it takes entries, a snapshot or a read index.
+ */
+export function announceHistory(state: RaftState): void {
+  if (!hasHistory(state)) return;
+  const isNew = recordOwnTerm(state);
+  if (isNew) remember(state);
+  const { id, currentTerm: term } = state;
+  const { messages } = state.outbox;
+  for (const { id: to, matchIndex } of state.progress) {
+    if (to === id) continue;
+    if (isNew || (matchIndex === 0 && messages.some((message) => message.to === to && isOfLeader(message))))
+      messages.unshift({ kind: "witnessNotice", from: id, to, term, reaches: [], ...historyField(state) });
+  }
+}
+
+/**
+ * Compares a leader's history with this log, and records it if they agree.
+ *
+ * A node that has another leader only ignores the sender. One of the two leaders has no quorum and will step down, so the
+ * side that stops is the one without a quorum.
+ */
+export function compareHistory(state: RaftState, notice: WitnessNotice): "agrees" | "ignored" | "contradicted" {
+  const { from, term, history } = notice;
+  if (history === undefined) return "agrees";
+  if (!conflictsWith(state, history, term)) {
+    if (addTerms(state, history.terms)) remember(state);
+    return "agrees";
+  }
+  if (state.leaderId === null || state.leaderId === from || leadsAlone(state)) return "contradicted";
+  state.rival = { nodeId: from, term };
+  return "ignored";
+}
+
+/** Whether the message comes from a leader that `compareHistory` ignores. */
+export function isOfRival({ rival }: RaftState, message: Message): boolean {
+  return rival !== null && rival.nodeId === message.from && rival.term === message.term && isOfLeader(message);
+}
 
 /** Does what the leader of another log says contradict what is committed here? */
 export function isContradicted(state: RaftState, message: Message): boolean {
@@ -23,7 +65,10 @@ export function isContradicted(state: RaftState, message: Message): boolean {
       return leadsAlone(state);
     case "installSnapshotRequest": {
       const { lastIncludedIndex: index, lastIncludedTerm: term } = message.snapshot;
-      return leadsAlone(state) || isOtherwiseCommitted(state.log, { term, index });
+      const last = { term, index };
+      return (
+        leadsAlone(state) || isOtherwiseCommitted(state.log, last) || areExclusive(committedEntryId(state.log), last)
+      );
     }
     case "appendEntriesRequest": {
       const { prevLogIndex: index, prevLogTerm: term, entries } = message;

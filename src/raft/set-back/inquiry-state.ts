@@ -25,10 +25,8 @@ export interface Inquiry {
   readonly othersSetBack: Map<string, number>;
   /** Who remembers that this disk held more, and what; null: nobody has said so. */
   setBack: { readonly by: NodeId; readonly reach: Reach } | null;
-  /** Does the log hold committed entries that the cluster does not have (`contradiction.ts`)? No answer mends that. */
-  isWrong: boolean;
-  /** The number of the memory that the disk was set back; 0: it is on disk. */
-  noticeId: number;
+  /** The leader whose cluster lacks committed entries of this log (`contradiction.ts`); null: none. The inquiry then never ends. */
+  contradictedBy: NodeId | null;
   /** Voters that knew of the loss before they were asked for these answers, by name. */
   readonly told: ReadonlySet<string>;
   /** Have all voters answered? Term and vote, and then the memory of it, have yet to be durable. */
@@ -43,7 +41,7 @@ export interface Inquiry {
 
 export function createInquiry(): Inquiry {
   const none = { answers: new Map(), othersSetBack: new Map(), setBack: null, told: new Set<string>() };
-  return { ...none, isWrong: false, noticeId: 0, isForgiven: false, recordId: 0, waitedTicks: 0, isForPresent: false };
+  return { ...none, contradictedBy: null, isForgiven: false, recordId: 0, waitedTicks: 0, isForPresent: false };
 }
 
 /** Of a process that begins. Its owner may know already that the log has lost what it held. */
@@ -56,11 +54,13 @@ type WitnessState = Pick<
   RaftState,
   | "changeRecordId"
   | "committedChange"
+  | "committedTerms"
   | "floor"
   | "hasWitnesses"
   | "isWitnessChanged"
   | "lastRecordId"
   | "lateInquiry"
+  | "rival"
   | "start"
   | "startsBefore"
   | "witnessed"
@@ -72,6 +72,8 @@ export function createWitness(boot: BootWitness | undefined): WitnessState {
   return {
     changeRecordId: 0,
     committedChange: boot?.committedChange ?? null,
+    committedTerms: boot?.committedTerms ?? [],
+    rival: null,
     floor: boot?.floor ?? null,
     start: boot?.start ?? { number: 0, token: 0 },
     startsBefore: boot?.startsBefore ?? [],

@@ -34,6 +34,8 @@ import { becomeFollower } from "../role.ts";
 import type { RaftState } from "../state.ts";
 import type { NodeId } from "../types.ts";
 import { askedNow, forgivingTimeouts, hasQuorumAnswered, otherVoters, unanswered } from "./awaited.ts";
+import { compareHistory } from "./contradiction.ts";
+import { conflictsWith } from "./history.ts";
 import { createInquiry, type Inquiry } from "./inquiry-state.ts";
 import { nameOf } from "./voters-known.ts";
 import {
@@ -72,7 +74,7 @@ function askOthers(state: RaftState, inquiry: Inquiry | null): void {
 /** Ends the inquiry as soon as enough is known. Once a turn. */
 export function continueInquiry(state: RaftState): void {
   const { inquiry } = state;
-  if (inquiry === null || inquiry.recordId > 0 || inquiry.isWrong) return;
+  if (inquiry === null || inquiry.recordId > 0 || inquiry.contradictedBy !== null) return;
   if (inquiry.isForgiven) {
     if (isHardStateDurable(state)) inquiry.recordId = remember(state, true);
     return;
@@ -95,8 +97,8 @@ export function continueInquiry(state: RaftState): void {
 export function onRemembered(state: RaftState, id: number): void {
   const { inquiry } = state;
   if (id >= state.changeRecordId) state.changeRecordId = 0;
-  if (inquiry !== null && id >= inquiry.noticeId) inquiry.noticeId = 0;
-  if (inquiry !== null && inquiry.recordId > 0 && id >= inquiry.recordId) endInquiry(state);
+  if (inquiry === null || inquiry.contradictedBy !== null) return;
+  if (inquiry.recordId > 0 && id >= inquiry.recordId) endInquiry(state);
 }
 
 export function isOfWitness(message: Message): message is WitnessMessage {
@@ -110,9 +112,13 @@ export function onWitnessMessage(state: RaftState, message: WitnessMessage, inca
       return onWitnessRequest(state, message, incarnation);
     case "witnessResponse":
       return onWitnessResponse(state, message, incarnation);
-    case "witnessNotice":
+    case "witnessNotice": {
+      const comparison = compareHistory(state, message);
+      if (comparison === "contradicted") noticeContradiction(state, message.from);
+      if (comparison !== "agrees") return;
       onWitnessNotice(state, message);
       return compareWithNotice(state, message);
+    }
   }
 }
 
@@ -120,6 +126,9 @@ function onWitnessResponse(state: RaftState, response: WitnessResponse, incarnat
   const { inquiry, start } = state;
   const { from, holdsLess, reach, startKnown } = response;
   if (response.token !== start.token) return;
+  // Only a leader shows which of the two is the cluster's. Until then, neither helps the other to a quorum.
+  if (response.history !== undefined && conflictsWith(state, response.history, null))
+    return note(state, `ignores the response of ${from}: their committed histories conflict`);
   if (inquiry === null) return onLateResponse(state, response, incarnation);
   if (inquiry.isForgiven) return;
   // The next start is to follow on all that others know of.
@@ -174,17 +183,16 @@ export function noticeLoss(state: RaftState, by: NodeId, reach: Reach, sign = "r
   const did = state.role === "leader" ? "leads" : state.role === "follower" ? "votes and acknowledges" : "campaigns";
   note(state, `${did} no more: ${by} ${sign}; this log ends at ${endOf(lastEntryId(state.log))}`);
   becomeFollower(state, state.currentTerm, null);
-  const inquiry = { ...createInquiry(), setBack: { by, reach } };
-  beginAnew(state, inquiry);
+  beginAnew(state, { ...createInquiry(), setBack: { by, reach } });
   // Those that remember it may be away at the next start.
-  inquiry.noticeId = remember(state);
+  remember(state);
 }
 
-/** Nothing but a refill helps a log like that, and the state after it. */
+/** This log has committed entries that the cluster of the leader `by` lacks. The node takes part in nothing any more. */
 export function noticeContradiction(state: RaftState, by: NodeId): void {
   const reach = { term: state.currentTerm, index: state.log.commitIndex };
   noticeLoss(state, by, reach, "contradicts what is committed here");
-  if (state.inquiry !== null) state.inquiry.isWrong = true;
+  if (state.inquiry !== null) state.inquiry.contradictedBy = by;
 }
 
 /** Asks under a start of its own: by that, answers to what was asked before are told apart. */

@@ -11,6 +11,7 @@ import { createProgress, makeDue } from "../replication/progress.ts";
 import { send } from "../replication/send.ts";
 import type { RaftState } from "../state.ts";
 import type { NodeId } from "../types.ts";
+import { historyField } from "./history.ts";
 import { nameOf, votersOf } from "./voters-known.ts";
 import { isBehind, isStartForgotten, learnReach, remember, type Start, witnessedOf } from "./witness.ts";
 
@@ -46,6 +47,7 @@ export function onWitnessRequest(state: RaftState, request: WitnessRequest, inca
     last: { term: termAt(log, lastIndex) ?? 0, index: lastIndex },
     committed: { term: termAt(log, committedIndex) ?? 0, index: committedIndex },
     voters: votersOf(state),
+    ...historyField(state),
   });
 }
 

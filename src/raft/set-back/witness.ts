@@ -12,6 +12,7 @@ import type { WitnessNotice } from "../message.ts";
 import { send } from "../replication/send.ts";
 import type { RaftState } from "../state.ts";
 import type { EntryId, LogIndex, NodeId, Term } from "../types.ts";
+import { type CommittedTerm, historyField } from "./history.ts";
 
 /** The level from which on members speak of this to each other. */
 export const witnessLevel = 2;
@@ -55,6 +56,8 @@ export interface WitnessRecord {
   readonly isSetBack: boolean;
   /** The last change of members that this node knows to be committed; null: none was since this is kept. */
   readonly committedChange: EntryId | null;
+  /** See `history.ts`. Absent in the records of older releases. */
+  readonly committedTerms?: readonly CommittedTerm[];
   readonly witnessed: readonly Witnessed[];
 }
 
@@ -114,9 +117,10 @@ export function remember(state: RaftState, isForgiven: boolean = false): number 
     if (members[nodeId] === undefined && !mayBeNamedLater(state, known)) state.witnessed.delete(nodeId);
   state.isWitnessChanged = false;
   state.lastRecordId += 1;
-  const { start, startsBefore, floor, committedChange, witnessed, inquiry } = state;
+  const { start, startsBefore, floor, committedChange, committedTerms, inquiry } = state;
   const isSetBack = !isForgiven && inquiry !== null && inquiry.setBack !== null && inquiry.recordId === 0;
-  const record = { start, startsBefore, floor, isSetBack, committedChange, witnessed: [...witnessed.values()] };
+  const witnessed = [...state.witnessed.values()];
+  const record = { start, startsBefore, floor, isSetBack, committedChange, committedTerms, witnessed };
   state.outbox.remember = { id: state.lastRecordId, record };
   return state.lastRecordId;
 }
@@ -131,7 +135,8 @@ function tellReaches(state: RaftState): void {
     }))
     .filter(({ incarnation, index }) => incarnation !== "" && index > 0);
   for (const { nodeId, incarnation, index } of reaches) learnReach(state, nodeId, incarnation, { term, index });
-  for (const { id: to } of progress) if (to !== id) send(state, { kind: "witnessNotice", from: id, to, term, reaches });
+  const notice = { kind: "witnessNotice", from: id, term, reaches, ...historyField(state) } as const;
+  for (const { id: to } of progress) if (to !== id) send(state, { ...notice, to });
 }
 
 /** Only of the directory that the configuration names is anything learned: one a member. */

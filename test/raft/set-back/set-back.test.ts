@@ -324,7 +324,7 @@ describe("a disk that was set back, while others are late, away or replaced", ()
   });
 
   for (const elections of [1, 2, 3]) {
-    it(`is to be refilled when its node went on alone, while its cluster elected ${elections} leaders`, () => {
+    it(`stops, and is not refilled, when its node went on alone, while its cluster elected ${elections} leaders`, () => {
       const cluster = clusterOf(["a"]);
       const { configuration } = cluster.node("a").disk;
       const a = setBack(cluster, "a", () => {
@@ -340,8 +340,9 @@ describe("a disk that was set back, while others are late, away or replaced", ()
       expect(a.commands).to.deep.equal(["old", "alone"]);
       cluster.heal();
       cluster.tick(20);
-      expect(isBeyondForgiving(a.state)).to.equal(true);
-      expect(a.disk.witness?.isSetBack, "its state is not to be kept").to.equal(true);
+      expect(a.state.inquiry?.contradictedBy).to.be.oneOf(["b", "c"]);
+      expect(isBeyondForgiving(a.state)).to.equal(false);
+      expect(a.commands).to.deep.equal(["old", "alone"]);
       expect(cluster.leaders).to.have.length(1);
     });
   }
