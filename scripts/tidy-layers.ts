@@ -47,7 +47,7 @@ const layers: Readonly<Record<string, Layer>> = {
   cluster: {
     code: [
       ...["address", "actor", "actors/protocol", "actors/log", "actors/store", "actors/raft", "storage", "backup"],
-      ...["cache", "codec", "errors", "client", "workers", "tls"],
+      ...["actors/ingress", "cache", "codec", "errors", "client", "workers", "tls"],
     ],
     types: ["raft", "kv"],
   },

@@ -72,6 +72,7 @@ async function askForClusterId(
   const { status, body } = answer;
   const clusterId = body["clusterId"];
   if (status === 200 && typeof clusterId === "string") return { clusterId };
+  if (body["role"] === "repairing") return { whyNot: "it waits for its own resync" };
   const detail = typeof body["detail"] === "string" ? `: ${body["detail"]}` : "";
   if (status >= 500) return { whyNot: `status ${status}${detail}` };
   if (typeof body["code"] === "string") throw new StartError(`${url} refuses this node${detail}${adviceOn(status)}`);

@@ -116,6 +116,12 @@ describe("joining", () => {
     expect(lines[2]).to.include("status 503");
   });
 
+  it("waits for a node that is waiting for its own resync", async () => {
+    const statuses = [{ clusterId: null, role: "repairing" }, { clusterId: "c1" }];
+    const url = await listen((_, response) => response.end(JSON.stringify(statuses.shift())));
+    expect(await clusterIdAt(plainCalls, url, () => undefined)).to.equal("c1");
+  });
+
   it("ends the wait when its signal says so, with the reason", async () => {
     const end = new AbortController();
     const failure = await failureOf(clusterIdAt(plainCalls, "http://127.0.0.1:1", () => end.abort(), end.signal));

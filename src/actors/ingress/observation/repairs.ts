@@ -10,7 +10,7 @@ import type { Family } from "./family.ts";
 const signs: Readonly<Record<Repair["kind"], { readonly cells: readonly BoardCell[]; readonly detail: string }>> = {
   resync: {
     cells: ["resyncing"],
-    detail: "this node lost its data: it joins its cluster again and copies the state from the leader",
+    detail: "this node has lost data, and copies it from its cluster",
   },
   "rollback-check": {
     cells: ["checkingRollback"],

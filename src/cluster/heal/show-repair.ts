@@ -1,0 +1,48 @@
+/**
+ * @module
+ * Shows a repair that runs before the actors start on the node's HTTP port.
+ */
+
+import { parseAddress } from "../../address/address.ts";
+import { messageOf } from "../../errors/caught.ts";
+import { withoutSecrets } from "../../errors/secret.ts";
+import type { NodeCredentials } from "../node-credentials.ts";
+import type { LogLine, NodeOptions } from "../options.ts";
+import type { RepairServer } from "./repair-server.ts";
+
+/**
+ * Runs `repair` with options whose `log` also publishes each line as the repair's status. The port opens at the first
+ * line, so a start without a repair pays nothing. It is closed again when this settles.
+ */
+export async function showingRepair<Result>(
+  options: NodeOptions,
+  credentials: Pick<NodeCredentials, "of">,
+  repair: (options: NodeOptions) => Promise<Result>,
+): Promise<Result> {
+  let detail = "";
+  let opening: Promise<RepairServer | null> | undefined;
+  const open = async (): Promise<RepairServer | null> => {
+    const address = parseAddress(options.http);
+    // No client could know a port that the system chooses.
+    if (address === null || address.port === 0) return null;
+    const { RepairServer } = await import("./repair-server.ts");
+    const server = new RepairServer(options, credentials.of("http"), () => detail);
+    await server.listen(address);
+    return server;
+  };
+  const onFailure = (cause: unknown): null => {
+    const message = `the HTTP port stays closed during the repair: ${messageOf(cause)}`;
+    options.log({ level: "warn", actor: "main", message, fields: {} });
+    return null;
+  };
+  const log = (line: LogLine): void => {
+    detail = withoutSecrets(line.message);
+    opening ??= open().catch(onFailure);
+    options.log(line);
+  };
+  try {
+    return await repair({ ...options, log });
+  } finally {
+    await (await opening)?.close();
+  }
+}
