@@ -19,10 +19,20 @@ import { sendAfterWrite } from "./send.ts";
 export interface Acknowledged {
   matchIndex: LogIndex;
   toldIndex: LogIndex;
+  /** The commit index in the leader's first append; null before it. */
+  firstLeaderCommit: LogIndex | null;
+  /** The leader has committed an entry of its own term without this node. */
+  isBypassed: boolean;
 }
 
 export function noneAcknowledged(): Acknowledged {
-  return { matchIndex: 0, toldIndex: 0 };
+  return { matchIndex: 0, toldIndex: 0, firstLeaderCommit: null, isBypassed: false };
+}
+
+/** Call it for each append. A leader's commit index advances only to entries of its own term (§5.4.2). */
+export function noteLeaderCommit({ acknowledged }: RaftState, leaderCommit: LogIndex): void {
+  acknowledged.firstLeaderCommit ??= leaderCommit;
+  if (leaderCommit > Math.max(acknowledged.firstLeaderCommit, acknowledged.toldIndex)) acknowledged.isBypassed = true;
 }
 
 /**
@@ -56,16 +66,17 @@ export function acknowledgeRest(state: RaftState): void {
  * Only what is known to be committed counts: the state machine gets there by itself, whatever the leader hears. So nobody
  * waits for an answer that waits for them.
  *
- * On a voter, only entries of this term do. A new leader knows what is committed, and can grant reads, only when a quorum has
- * all that came before (§8). That must not take as long as a state machine that lags, or stands still. On a learner all terms
- * count, so that it is not promoted with a long backlog to apply.
+ * While a new leader may need this node, only entries of its term count. It knows what is committed, and can grant reads, only
+ * when a quorum has all that came before (§8). That must not take as long as a state machine that lags, or stands still.
+ * Otherwise all terms count, or a backlog would build up here that the leader cannot see: it would promote this node too
+ * early, and not help it to catch up (`throttle.ts`).
  */
 function isStateBehind(state: RaftState): boolean {
   const { currentTerm, log, options } = state;
   const isBehind = (from: LogIndex): boolean =>
     bytesBetween(log.weight, from, appliableIndex(log)) > options.unappliedBytesMax;
   if (!isBehind(log.appliedIndex)) return false;
-  if (!mayBeVoter(state)) return true;
+  if (state.acknowledged.isBypassed || !mayBeVoter(state)) return true;
   const run = log.runs.at(-1);
   return run?.term === currentTerm && isBehind(run.firstIndex - 1);
 }

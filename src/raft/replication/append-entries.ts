@@ -16,7 +16,7 @@ import { becomeFollower, followLeader } from "../role.ts";
 import { noticeLoss } from "../set-back/inquiry.ts";
 import type { RaftState } from "../state.ts";
 import type { Entry, NodeId } from "../types.ts";
-import { acknowledge } from "./acknowledge.ts";
+import { acknowledge, noteLeaderCommit } from "./acknowledge.ts";
 import { followCommit } from "./commit.ts";
 import { send, sendAfterWrite } from "./send.ts";
 
@@ -26,6 +26,7 @@ export function onAppendEntriesRequest(state: RaftState, request: AppendEntriesR
   if (state.installing !== null) return;
   const { log } = state;
   assertContiguous(request);
+  noteLeaderCommit(state, request.leaderCommit);
   const open = beyondCommitted(state, request);
   const { from, prevLogIndex, prevLogTerm, entries } = open;
   if (prevLogIndex < log.commitIndex) return acknowledge(state, from, log.commitIndex);

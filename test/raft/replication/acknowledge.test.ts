@@ -97,6 +97,26 @@ describe("a follower whose state machine lags", () => {
     expect(log.commitIndex).to.equal(log.lastIndex);
   });
 
+  it("stays within the bound when the leader changes and commits without it", () => {
+    write(500);
+    const a = cluster.node("a");
+    // A few entries per read, as the byte limit of a real log allows.
+    const c = cluster.node("c");
+    const read = c.read.bind(c);
+    c.read = () => {
+      c.reads = c.reads.map((range) => ({ ...range, to: Math.min(range.to, range.from + 8) }));
+      return read();
+    };
+    a.step({ kind: "transferLeadership", transferee: "c" });
+    cluster.tick(5);
+    expect(c.state.role).to.equal("leader");
+    expect(commitOf("c")).to.equal(c.state.log.lastIndex);
+    expect(unapplied("b")).to.be.at.most(unappliedBytesMax + 6 * windowBytes);
+    cluster.node("b").executes = true;
+    cluster.tick(5);
+    expect(cluster.node("b").disk.applied).to.deep.equal(c.disk.applied);
+  });
+
   it("takes what was lost on its way, although its leader begins with what it has", () => {
     write(51);
     const { acknowledged, log } = cluster.node("b").state;
