@@ -8,6 +8,7 @@
 
 import type { Condition, KeyValue, Operation } from "./command.ts";
 import { type Execution, type ExecutionOutcome, isRest, type Staging, staged, unchanged } from "./execution.ts";
+import { ownerOfNewLeases } from "./judge.ts";
 import { attachmentScan, currentScan } from "./keys.ts";
 import { prepareLeaseEnd, prepareLeaseEnds } from "./lease-end.ts";
 import { operationsMax } from "./limits.ts";
@@ -127,7 +128,7 @@ function executePut(execution: Execution, operation: Extract<Operation, { kind: 
   const position = { revision, ordinal: 0 };
   if (ttlMs !== undefined) {
     const granted = firstLeaseId(execution);
-    batch.leases.grant(granted, ttlMs, time, true);
+    batch.leases.grant(granted, { ttlMs, implicit: true, owner: ownerOfNewLeases(execution) }, time);
     batch.put(key, value, granted, position, time);
     return { result: { kind: "put", modRevision: revision, leaseId: granted }, changed: true };
   }
@@ -150,7 +151,7 @@ function executeDelete(execution: Execution, operation: Extract<Operation, { kin
 
 function grantLease(execution: Execution, ttlMs: number): ExecutionOutcome {
   const leaseId = firstLeaseId(execution);
-  execution.batch.leases.grant(leaseId, ttlMs, execution.time, false);
+  execution.batch.leases.grant(leaseId, { ttlMs, implicit: false, owner: ownerOfNewLeases(execution) }, execution.time);
   return { result: { kind: "leaseGranted", leaseId, ttlMs }, changed: false };
 }
 
@@ -191,7 +192,8 @@ function* prepareTransaction(execution: Execution, transaction: Transaction): St
   return refusal === null ? () => stageDraft(execution, draft) : unchanged(refusal);
 }
 
-function* stageDraft({ batch, itemsPerStep, revision, time }: Execution, draft: Draft): Steps<ExecutionOutcome> {
+function* stageDraft(execution: Execution, draft: Draft): Steps<ExecutionOutcome> {
+  const { batch, itemsPerStep, revision, time } = execution;
   batch.expect(draft.changedKeys);
   let ordinal = 0;
   for (const change of draft.changes) {
@@ -203,7 +205,8 @@ function* stageDraft({ batch, itemsPerStep, revision, time }: Execution, draft: 
       continue;
     }
     const { key, record, ttlMs } = change;
-    if (ttlMs > 0) batch.leases.grant(record.leaseId, ttlMs, time, true);
+    if (ttlMs > 0)
+      batch.leases.grant(record.leaseId, { ttlMs, implicit: true, owner: ownerOfNewLeases(execution) }, time);
     batch.put(key, record.value, record.leaseId, { revision, ordinal: ordinal++ }, time);
   }
   const { succeeded, results } = draft;

@@ -4,6 +4,7 @@
  */
 
 import type { ClusterTime } from "../raft/types.ts";
+import type { Principal } from "./command.ts";
 import type { MachineLimits } from "./limits.ts";
 import type { Result } from "./result.ts";
 import type { ResultCodec } from "./session.ts";
@@ -26,6 +27,8 @@ export interface Execution {
   time: ClusterTime;
   /** Of the first entry of its term. */
   termStartTime: ClusterTime;
+  /** The token that owns the leases which the command grants; undefined when they get no owner. */
+  leaseOwner: Principal | undefined;
   /** The revision that the command takes if it changes keys. */
   revision: number;
   compactedRevision: number;

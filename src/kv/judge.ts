@@ -9,9 +9,11 @@
 import type { Command, Operation, Principal } from "./command.ts";
 import type { Execution } from "./execution.ts";
 import { attachmentScanWithin } from "./keys.ts";
+import type { LeaseRecord } from "./lease.ts";
+import { encodeOwner, overlapsOwner, ownsKey } from "./lease-owner.ts";
 import type { Crc32 } from "./record.ts";
 import type { Refusal } from "./result.ts";
-import { isAllowed, leasesUsed, outside, type Rights } from "./right.ts";
+import { isAllowed, type LeaseUse, leasesUsed, outside, type Rights } from "./right.ts";
 import type { RowReader, Scan } from "./row.ts";
 import type { ResultCodec } from "./session.ts";
 import { readSetting, type Setting } from "./setting.ts";
@@ -42,15 +44,30 @@ export function* judge(
   const rights = rightsOf(settings.get({ space: "tokens", name: principal.token }), principal, codec);
   if (rights === undefined) return revoked;
   if (!isAllowed({ kind: "operation", operation }, rights)) return forbidden;
-  const leaseIds = leasesUsed(operation);
-  if (rights.admin || leaseIds.length === 0) return null;
+  const uses = leasesUsed(operation);
+  if (rights.admin || uses.length === 0) return null;
+  if (!uses.every((use) => ownerPermits(batch.leases.get(use.leaseId), use, rights))) return forbidden;
   const others = outside(rights.write);
-  for (const leaseId of new Set(leaseIds)) {
+  for (const leaseId of new Set(uses.map((use) => use.leaseId))) {
     const lease = batch.leases.get(leaseId);
     if (lease === undefined || lease.keys === 0) continue;
     if (yield* batch.leases.holdsKeyIn(leaseId, others)) return forbidden;
   }
   return null;
+}
+
+/** A lease takes only keys within its owner's prefixes. An empty one serves only tokens that overlap them. */
+function ownerPermits(lease: LeaseRecord | undefined, { key }: LeaseUse, { write }: Rights): boolean {
+  if (lease?.owner === undefined) return true;
+  if (key !== undefined) return ownsKey(lease.owner, key);
+  return lease.keys > 0 || overlapsOwner(lease.owner, write);
+}
+
+/** The owner to record in the leases that the current command grants. */
+export function ownerOfNewLeases({ leaseOwner, settings, codec }: Execution): Uint8Array | undefined {
+  if (leaseOwner === undefined) return undefined;
+  const rights = rightsOf(settings.get({ space: "tokens", name: leaseOwner.token }), leaseOwner, codec);
+  return rights && encodeOwner(rights);
 }
 
 /** What `judge` will want to read in order, as far as the rows before the batch tell. */
@@ -59,12 +76,12 @@ export function scansOfJudgement(
   reader: RowReader,
   { crc32, codec }: { readonly crc32: Crc32; readonly codec: Pick<ResultCodec, "decode"> },
 ): readonly Scan[] {
-  const leaseIds = principal === undefined ? [] : leasesUsed(operation);
-  if (principal === undefined || leaseIds.length === 0) return [];
+  const uses = principal === undefined ? [] : leasesUsed(operation);
+  if (principal === undefined || uses.length === 0) return [];
   const rights = rightsOf(readSetting(reader, { space: "tokens", name: principal.token }, crc32), principal, codec);
   if (rights === undefined || rights.admin) return [];
   const others = outside(rights.write);
-  return leaseIds.flatMap((leaseId) => others.map(({ from, to }) => attachmentScanWithin(leaseId, from, to)));
+  return uses.flatMap(({ leaseId }) => others.map(({ from, to }) => attachmentScanWithin(leaseId, from, to)));
 }
 
 /** Undefined when there is no such token any more. */

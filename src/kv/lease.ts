@@ -4,7 +4,8 @@
  *
  * A lease's row: crc-32 of its key and of all that follows (4 bytes); version of the format (1); 1 when it is
  * implicit, else 0 (1); time to live in ms (8); cluster time of its last renewal (8); how often it was renewed (8);
- * keys attached (8); bytes of these keys and their records (8).
+ * keys attached (8); bytes of these keys and their records (8). Format 2, from level 5 on, adds the owner
+ * (`lease-owner.ts`). A lease without an owner has format 1.
  *
  * Time is the entries' stamps alone. A lease may end once its time to live has passed, both since it was renewed and since
  * the present term began. A new leader cannot know how long the old one has kept clients waiting.
@@ -41,31 +42,37 @@ export interface LeaseRecord {
   readonly renewal: number;
   readonly keys: number;
   readonly bytes: number;
+  /** In its stored form. Absent when the lease is not restricted to any prefixes. */
+  readonly owner?: Uint8Array | undefined;
 }
 
-const formatVersion = 1;
+const formatVersions = { plain: 1, owned: 2 } as const;
 const rowBytes = 46;
 const attached = new Uint8Array(0);
 
 export function encodeLease(rowKey: Uint8Array, lease: LeaseRecord, crc32: Crc32): Uint8Array {
-  const row = allocate(rowBytes);
-  row[4] = formatVersion;
+  const { owner } = lease;
+  const row = allocate(rowBytes + (owner?.length ?? 0));
+  row[4] = owner === undefined ? formatVersions.plain : formatVersions.owned;
   row[5] = lease.implicit ? 1 : 0;
   putWhole(row, 6, lease.ttlMs);
   putWhole(row, 14, lease.renewedTime);
   putWhole(row, 22, lease.renewal);
   putWhole(row, 30, lease.keys);
   putWhole(row, 38, lease.bytes);
+  if (owner !== undefined) row.set(owner, rowBytes);
   putUint32(row, 0, crc32(row.subarray(4), crc32(rowKey)));
   return row;
 }
 
 /** Throws `RecordFormatError` when the row does not verify. */
 export function decodeLease(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): LeaseRecord {
-  if (row.length !== rowBytes || uint32At(row, 0) !== crc32(row.subarray(4), crc32(rowKey)))
+  if (row.length < rowBytes || uint32At(row, 0) !== crc32(row.subarray(4), crc32(rowKey)))
     throw new RecordFormatError("the checksum of a lease is wrong");
-  if (row[4] !== formatVersion) throw new RecordFormatError(`a lease of format ${row[4] ?? 0}`);
-  return {
+  const isOwned = row.length > rowBytes;
+  if (row[4] !== (isOwned ? formatVersions.owned : formatVersions.plain))
+    throw new RecordFormatError(`a lease of format ${row[4] ?? 0}`);
+  const lease = {
     implicit: row[5] === 1,
     ttlMs: wholeAt(row, 6),
     renewedTime: wholeAt(row, 14),
@@ -73,6 +80,7 @@ export function decodeLease(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): 
     keys: wholeAt(row, 30),
     bytes: wholeAt(row, 38),
   };
+  return isOwned ? { ...lease, owner: row.subarray(rowBytes) } : lease;
 }
 
 /** Cluster time from which the lease may end, in a term that began at `termStartTime`. */
@@ -111,9 +119,13 @@ export class LeaseTable {
     return row === undefined ? undefined : decodeLease(rowKey, row, this.#crc32);
   }
 
-  grant(leaseId: number, ttlMs: number, time: number, implicit: boolean): void {
+  grant(
+    leaseId: number,
+    { ttlMs, implicit, owner }: Pick<LeaseRecord, "ttlMs" | "implicit" | "owner">,
+    time: number,
+  ): void {
     this.count++;
-    this.#set(leaseId, { ttlMs, implicit, renewedTime: time, renewal: 0, keys: 0, bytes: 0 });
+    this.#set(leaseId, { ttlMs, implicit, owner, renewedTime: time, renewal: 0, keys: 0, bytes: 0 });
     this.#setDue(leaseId, time + ttlMs);
   }
 

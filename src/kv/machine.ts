@@ -14,6 +14,7 @@ import { executeSmall, isSmall, prepare } from "./execute.ts";
 import { type Execution, type ExecutionOutcome, staged } from "./execution.ts";
 import { judge } from "./judge.ts";
 import { configurationKey } from "./keys.ts";
+import { leaseOwnerLevel } from "./lease-owner.ts";
 import type { MachineLimits } from "./limits.ts";
 import { isMarked, type StateMark } from "./mark.ts";
 import type { StateMeta } from "./meta.ts";
@@ -36,8 +37,9 @@ interface EntryStamp {
 
 /** A committed entry as the machine takes it; its index is implied by its place. */
 export type MachineEntry = EntryStamp &
+  /** `level` is the cluster's at this entry; default 1. */
   (
-    | { readonly kind: "command"; readonly command: Command }
+    | { readonly kind: "command"; readonly command: Command; readonly level?: number }
     | { readonly kind: "noop" }
     /** `configuration` is the whole configuration after the change, in bytes that the machine does not read. */
     | { readonly kind: "configuration"; readonly configuration: Uint8Array }
@@ -110,6 +112,7 @@ export function* applyBatch(
     index: appliedIndex,
     time,
     termStartTime,
+    leaseOwner: undefined,
     revision: before.revision + 1,
     compactedRevision: before.compactedRevision,
   };
@@ -123,7 +126,8 @@ export function* applyBatch(
     execution.termStartTime = entry.term === appliedTerm ? termStartTime : entry.time;
     if (entry.kind === "configuration") configuration = entry.configuration;
     if (entry.kind === "command") {
-      const { origin, sequence } = entry.command;
+      const { origin, sequence, principal } = entry.command;
+      execution.leaseOwner = (entry.level ?? 1) >= leaseOwnerLevel ? principal : undefined;
       const isFirst = appliedIndex === before.appliedIndex;
       const executed =
         executedAtOnce(execution, entry.command) ??
@@ -146,18 +150,7 @@ export function* applyBatch(
   if (options.trim !== null) batch.trim(options.trim);
   const revision = execution.revision - 1;
   const { compactedRevision } = execution;
-  const { sessionsFrom, sessionsEnd, sessionBytes } = sessions.counters;
-  const after = {
-    appliedIndex,
-    appliedTerm,
-    time,
-    termStartTime,
-    revision,
-    compactedRevision,
-    sessionsFrom,
-    sessionsEnd,
-    sessionBytes,
-  };
+  const after = { appliedIndex, appliedTerm, time, termStartTime, revision, compactedRevision, ...sessions.counters };
   const { rows, meta } = batch.finish(after, before.batch + 1);
   const { earliestDue } = batch.leases;
   return { rows, meta, results, earliestDue, marks, writeSessions: writeSessionCounters, settings: settings.changes };

@@ -56,20 +56,27 @@ export function isAllowed(asked: Asked, rights: Rights): boolean {
   }
 }
 
+/** One use of a lease by an operation. */
+export interface LeaseUse {
+  readonly leaseId: number;
+  /** The key that is attached; absent when the lease is kept alive or revoked. */
+  readonly key?: Uint8Array;
+}
+
 /**
  * Leases whose keys decide as well: ending one deletes them, and keeping one alive keeps them. None of them may be `outside`
  * what may be written.
  */
-export function leasesUsed(operation: Operation): readonly number[] {
+export function leasesUsed(operation: Operation): readonly LeaseUse[] {
   switch (operation.kind) {
     case "put":
-      return operation.leaseId === 0 ? [] : [operation.leaseId];
+      return operation.leaseId === 0 ? [] : [operation];
     case "txn":
       return leasesIn(operation.transaction);
     case "leaseKeepAlive":
-      return operation.leaseIds;
+      return operation.leaseIds.map((leaseId) => ({ leaseId }));
     case "leaseRevoke":
-      return [operation.leaseId];
+      return [operation];
     case "delete":
     case "putAll":
     case "deleteRange":
@@ -83,14 +90,14 @@ export function leasesUsed(operation: Operation): readonly number[] {
   }
 }
 
-function leasesIn({ success, failure }: Transaction): readonly number[] {
+function leasesIn({ success, failure }: Transaction): readonly LeaseUse[] {
   return [...success, ...failure].flatMap(leasesOfPart);
 }
 
-function leasesOfPart(operation: TransactionOperation): readonly number[] {
+function leasesOfPart(operation: TransactionOperation): readonly LeaseUse[] {
   switch (operation.kind) {
     case "put":
-      return operation.leaseId === 0 ? [] : [operation.leaseId];
+      return operation.leaseId === 0 ? [] : [operation];
     case "txn":
       return leasesIn(operation.transaction);
     case "get":

@@ -24,4 +24,10 @@ export const plantedTokens: readonly PlantedBug[] = [
     text: "if (yield* batch.leases.holdsKeyIn(leaseId, others))",
     replacement: 'if ((yield* batch.leases.holdsKeyIn(leaseId, others)) && operation.kind === "put")',
   },
+  {
+    name: "a lease takes keys outside its owner's prefixes",
+    file: "kv/judge",
+    text: "return ownsKey(lease.owner, key);",
+    replacement: "return true;",
+  },
 ];

@@ -8,23 +8,27 @@ import { CommandLimitError, decodeCommand } from "../../codec/command.ts";
 import { decodePacked, type EntryType, entryTypes } from "../../codec/entries.ts";
 import { assert, unreachable } from "../../errors/assert.ts";
 import type { MachineEntry } from "../../kv/machine.ts";
+import { levelOf } from "../../raft/members/configuration.ts";
 import type { Apply } from "../protocol/raft-store.ts";
 
 /**
  * A command that exceeds a limit becomes a no-op, on every node alike, and `warn` is called. Throws `CommandFormatError`
- * for a command that this version does not understand: the node must stop.
+ * for a command that this version does not understand: the node must stop. `levelBefore` is the cluster's level before the
+ * first entry.
  */
 export function machineEntries(
   { firstIndex, entries, configurations }: Apply,
+  levelBefore: number,
   warn: (message: string) => void,
 ): MachineEntry[] {
   let configured = 0;
+  let level = levelBefore;
   return decodePacked(entries).map(([term, time, code, payload], offset): MachineEntry => {
     const type = code as EntryType;
     switch (type) {
       case entryTypes.command:
         try {
-          return { kind: "command", term, time, command: decodeCommand(payload) };
+          return { kind: "command", term, time, level, command: decodeCommand(payload) };
         } catch (error) {
           if (!(error instanceof CommandLimitError)) throw error;
           warn(`log entry ${firstIndex + offset} is rejected and changes nothing (${error.message})`);
@@ -35,6 +39,7 @@ export function machineEntries(
       case entryTypes.configuration: {
         const configuration = configurations[configured++];
         assert(configuration !== undefined, "raft gives the configuration after each configuration entry");
+        level = levelOf(configuration);
         return { kind: "configuration", term, time, configuration: encode(configuration) };
       }
       default:

@@ -65,7 +65,7 @@ function onRaftMessage(state: StoreState, message: RaftToStore): void {
   switch (message.kind) {
     case "apply": {
       assert(message.firstIndex === state.receivedIndex + 1, "raft hands over committed entries in order, each once");
-      const entries = machineEntries(message, (warning) => state.outbox.warnings.push(warning));
+      const entries = machineEntries(message, state.level, (warning) => state.outbox.warnings.push(warning));
       state.receivedIndex += entries.length;
       const configuration = message.configurations.at(-1);
       if (configuration !== undefined) state.level = levelOf(configuration);

@@ -4,9 +4,11 @@
  * what each command came to. Every answer of every node is held against it.
  */
 
+import { decode } from "../../../src/codec/codec.ts";
 import { decodeCommand, encodeCommand } from "../../../src/codec/command.ts";
 import type { Command, Idempotency, Operation } from "../../../src/kv/command.ts";
 import type { Result } from "../../../src/kv/result.ts";
+import { decodeToken } from "../../../src/kv/token.ts";
 import type { Transaction } from "../../../src/kv/transaction.ts";
 import type { Entry } from "../../../src/raft/types.ts";
 import {
@@ -47,7 +49,7 @@ export interface RememberedKey {
 
 /** Milliseconds that turns and timers of a simulated process may be early or late. */
 const slackMs = 2;
-const withoutLeases = { records: new Map(), leases: new Map() };
+const withoutLeases = { records: new Map(), leases: new Map(), owners: new Map() };
 /** Remembered results may lack those of their operations when these are larger: less than production's bound. */
 const wholeResultBytes = 2000;
 
@@ -68,6 +70,8 @@ export class Model {
   readonly #disowned = new Set<string>();
   readonly #values = new Set<string>();
   #changesSeen = 0;
+  #level = 1;
+  readonly #owners = new Map<number, readonly Uint8Array[]>();
 
   constructor(world: World) {
     this.#world = world;
@@ -138,16 +142,27 @@ export class Model {
     this.#checkTime(entry, appendedUs);
     const { kind, term, time } = entry;
     if (term !== this.#machine.term) this.#termBeganUs = appendedUs;
+    if (kind === "configuration") this.#level = Math.max(this.#level, entry.change.level ?? 1);
     if (kind === "command") this.#execute(entry, decodeCommand(entry.command), appendedUs);
     else this.#machine.apply({ kind: "noop", term, time });
     this.#revisions.push(this.revision);
   }
 
   #judge(operation: Operation, token: string): ReturnType<typeof judgeToken> {
-    const refusal = judgeToken(operation, token, this.#machine);
+    const { records, leases } = this.#machine;
+    const refusal = judgeToken(operation, token, { records, leases, owners: this.#owners });
     const isForLease = refusal === "forbidden" && judgeToken(operation, token, withoutLeases) === null;
     if (isForLease) this.#world.coverage.sometimes("a lease held keys beyond a token's rights");
     return refusal;
+  }
+
+  /** From level 5 on, the leases that a command with a token has granted belong to its write prefixes. */
+  #noteOwners({ principal }: Command, before: ReadonlyMap<number, ModelLease>): void {
+    if (principal === undefined || this.#level < 5) return;
+    const document = this.settings.get(`tokens ${words(principal.token)}`)?.value ?? "";
+    const rights = decodeToken(Buffer.from(document, "latin1"), { decode })?.rights;
+    if (rights === undefined || rights.admin) return;
+    for (const leaseId of this.leases.keys()) if (!before.has(leaseId)) this.#owners.set(leaseId, rights.write);
   }
 
   /** What a command of that process came to which is answered so; each answers one request. */
@@ -199,6 +214,7 @@ export class Model {
     const before = { revision: this.revision, leases: this.leases };
     const outcome = this.#machine.apply({ kind: "command", term, time, command });
     if (outcome === null) throw new Error("a command has an outcome");
+    this.#noteOwners(command, before.leases);
     const isRefused = refusalsByName.includes(outcome.result["kind"]);
     const first = idempotency === undefined ? undefined : this.#remembered.get(writeNameOf(idempotency));
     const repeated = first !== undefined && !isRefused;

@@ -12,6 +12,8 @@ import { type ModelLease, type ModelRecord, words } from "../../kv/model.ts";
 export interface JudgedState {
   readonly records: ReadonlyMap<string, ModelRecord>;
   readonly leases: ReadonlyMap<number, ModelLease>;
+  /** The write prefixes of the token that created a lease, by the lease's id. */
+  readonly owners: ReadonlyMap<number, readonly Uint8Array[]>;
 }
 
 /** All that an operation touches, whichever way it goes. */
@@ -21,13 +23,14 @@ interface Touched {
   /** Keys of which it says whether they are there, and since when. */
   readonly seen: KeyRange[];
   readonly leaseIds: number[];
+  readonly attached: { readonly leaseId: number; readonly key: Uint8Array }[];
 }
 
 /** `document` is the token's; empty when there is none of that name and index. */
 export function judgeToken(
   operation: Operation,
   document: string,
-  { records, leases }: JudgedState,
+  { records, leases, owners }: JudgedState,
 ): "tokenRevoked" | "forbidden" | null {
   const token = decodeToken(Buffer.from(document, "latin1"), { decode });
   if (token === undefined) return "tokenRevoked";
@@ -38,7 +41,14 @@ export function judgeToken(
   if (touched === "nothing") return null;
   const ofLeases = [...records].filter(([, { leaseId }]) => leases.has(leaseId) && touched.leaseIds.includes(leaseId));
   const written = [...touched.written, ...ofLeases.map(([key]) => rangeOfKey(Buffer.from(key, "latin1")))];
+  const ownerOf = (leaseId: number): readonly Uint8Array[] =>
+    (leases.has(leaseId) && owners.get(leaseId)) || [new Uint8Array(0)];
+  const overlaps = (leaseId: number): boolean =>
+    ownerOf(leaseId).some((own) => isWithin(rangeOfKey(own), write)) ||
+    write.some((prefix) => isWithin(rangeOfKey(prefix), ownerOf(leaseId)));
   const isAllowed =
+    touched.attached.every(({ leaseId, key }) => isWithin(rangeOfKey(key), ownerOf(leaseId))) &&
+    touched.leaseIds.every((id) => ofLeases.some(([, { leaseId }]) => leaseId === id) || overlaps(id)) &&
     (touched.leaseIds.length === 0 || write.length > 0) &&
     written.every((range) => isWithin(range, write)) &&
     touched.read.every((range) => isWithin(range, read)) &&
@@ -47,11 +57,10 @@ export function judgeToken(
 }
 
 function touchedBy(operation: Operation): Touched | "nothing" | "cluster" {
-  const touched: Touched = { written: [], read: [], seen: [], leaseIds: [] };
+  const touched: Touched = { written: [], read: [], seen: [], leaseIds: [], attached: [] };
   switch (operation.kind) {
     case "put":
-      touched.written.push(rangeOfKey(operation.key));
-      if (operation.leaseId !== 0) touched.leaseIds.push(operation.leaseId);
+      touch(touched, { ...operation, ttlMs: 0 });
       return touched;
     case "delete":
       touched.written.push(rangeOfKey(operation.key));
@@ -86,7 +95,9 @@ function touch(touched: Touched, operation: TransactionOperation): void {
   switch (operation.kind) {
     case "put":
       touched.written.push(rangeOfKey(operation.key));
-      if (operation.leaseId !== 0) touched.leaseIds.push(operation.leaseId);
+      if (operation.leaseId === 0) return;
+      touched.leaseIds.push(operation.leaseId);
+      touched.attached.push(operation);
       return;
     case "delete":
       return void touched.written.push(rangeOfKey(operation.key));

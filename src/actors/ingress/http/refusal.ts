@@ -41,7 +41,7 @@ export function answerRefusal(exchange: Exchange, result: Result, headers: strin
     case "tokenRevoked":
       return exchange.refuse("UNAUTHENTICATED", "the token has been revoked", headers);
     case "forbidden":
-      return exchange.refuse("FORBIDDEN", "the lease holds keys that the token may not write", headers);
+      return exchange.refuse("FORBIDDEN", leaseForbiddenDetail, headers);
     case "put":
     case "putAll":
     case "deleted":
@@ -59,6 +59,9 @@ export function answerRefusal(exchange: Exchange, result: Result, headers: strin
 export function compactedDetail(compactedRevision: number): string {
   return `what was before revision ${compactedRevision} is compacted`;
 }
+
+const leaseForbiddenDetail =
+  "the lease holds keys that the token may not write, or was created by a token with other write prefixes";
 
 const settingsFullDetail = "the cluster holds as many tokens or cache groups, or bytes of them, as it can";
 

@@ -5,6 +5,7 @@
 
 import { crc32 } from "node:zlib";
 import { decode, encode } from "../../../../src/codec/codec.ts";
+import { levelMax } from "../../../../src/codec/level.ts";
 import type { Command } from "../../../../src/kv/command.ts";
 import { machineLimits } from "../../../../src/kv/limits.ts";
 import { type AppliedBatch, applyBatch, type MachineEntry } from "../../../../src/kv/machine.ts";
@@ -71,8 +72,11 @@ export class MemoryView implements StateView {
     this.#generation++;
   }
 
+  /** The cluster's level, as the state machine sees it. */
+  level: number = levelMax;
+
   apply(command: Command): Applied {
-    const entry: MachineEntry = { kind: "command", term: 1, time: this.timeMs, command };
+    const entry: MachineEntry = { kind: "command", term: 1, time: this.timeMs, level: this.level, command };
     const { rows, meta, results, settings } = this.#execute(entry);
     void this.#storage.write(rows);
     this.#meta = meta;
