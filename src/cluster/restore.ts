@@ -21,6 +21,7 @@ import { restoreAsSnapshot, type SurveyedBackup, surveyBackup } from "../storage
 import { PoolJobs } from "../storage/snapshot/jobs.ts";
 import { SnapshotDirectory } from "../storage/snapshot/snapshot-directory.ts";
 import { threadEntry } from "./package-files.ts";
+import type { Revocations } from "./recover/revocations.ts";
 import { beginLogAfter } from "./restored-log.ts";
 
 export interface RestoreOptions {
@@ -78,6 +79,7 @@ export async function fillFromBackup(
   directory: DataDirectory,
   survey: SurveyedBackup,
   identity: DirectoryIdentity,
+  revocations: Revocations = {},
 ): Promise<void> {
   const { nodeId, incarnation } = identity;
   // Where it is, the node tells its cluster when it starts.
@@ -90,6 +92,7 @@ export async function fillFromBackup(
     autoLeave: false,
     members: { [nodeId]: member },
     ...(survey.level > 1 ? { level: survey.level } : {}),
+    ...revocations,
   };
   const jobs = new PoolJobs(threadEntry("job").href);
   try {

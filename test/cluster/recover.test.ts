@@ -11,6 +11,7 @@ import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { startCluster, startNode } from "../../src/cluster/index.ts";
 import { recover } from "../../src/cluster/recover/recover.ts";
+import { inspectSnapshot } from "../../src/storage/snapshot/job.ts";
 import { runCli } from "../cli/run-cli.ts";
 import { failureOf } from "../support/until.ts";
 import { eventually, fetchJson, type NodeProcess, ProcessCluster } from "./support/node-process.ts";
@@ -142,12 +143,18 @@ const parts = ["identity.json", "begun", "watermark", "log", "state", "snapshots
 describe("a recovery that was interrupted", function () {
   this.timeout(90_000);
   let directory = "";
+  let removed = "";
 
   before(async () => {
     directory = await mkdtemp(join(tmpdir(), "balsa-recover-"));
     await using cluster = await startCluster({ nodes: 3 });
     await cluster.client.put("a", "1");
     const leader = await cluster.leader();
+    await eventually("removals revoke", async () => {
+      return Number((await fetchJson(`${leader.httpUrl}/status`))["level"]) >= 5 ? true : undefined;
+    });
+    removed = leader.id === "n3" ? "n2" : "n3";
+    await leader.client.members.remove(removed);
     for (const node of cluster.nodes) await node.crash();
     await cp(leader.data, join(directory, "decided"), { recursive: true });
     const interrupted = recover({
@@ -181,6 +188,10 @@ describe("a recovery that was interrupted", function () {
       }
       const mayGoOn = (): Promise<boolean> => Promise.reject(new RangeError("it was decided already"));
       const recovered = await recover({ data, nodeId: undefined, mayGoOn, onRead: () => undefined });
+      const snapshot = readdirSync(join(data, "snapshots")).find((name) => name.endsWith(".snap")) ?? "";
+      const { header } = inspectSnapshot(join(data, "snapshots", snapshot));
+      expect(header?.metadata.configuration.revoked).to.deep.equal([removed]);
+      expect(header?.metadata.configuration.level).to.be.at.least(5);
       const node = await startNode({ id: recovered?.nodeId ?? "", data });
       await node.ready();
       expect(await node.client.getText("a")).to.equal("1");

@@ -33,6 +33,7 @@ import { type LogHere, withLogHere } from "../log-here.ts";
 import type { Restored } from "../restore.ts";
 import { saveBackup } from "../save-backup.ts";
 import { otherVoters, refuseIfAnyRuns } from "./other-voters.ts";
+import { saveRevocations } from "./revocations.ts";
 import { withStoreHere } from "./store-here.ts";
 import { backupIn, forgetReplaced, switchOver } from "./switch-over.ts";
 
@@ -127,6 +128,7 @@ async function saveAll(
     if (others.length === 0)
       throw new StartError(`${nodeId} is the only voter of its cluster, so nothing is lost: start it as it is`);
     await refuseIfAnyRuns(old, others);
+    await saveRevocations(path, known.at(-1) ?? {});
     const whole = await store.withMoment((moment) =>
       saveBackup(backupIn(path), async () => backupPieces(moment, { clusterId, withTokens: true })),
     );

@@ -13,6 +13,7 @@ import { type DirectoryIdentity, layOut, recoveryIn } from "../../storage/data-d
 import { removeDurably, renameDurably } from "../../storage/files.ts";
 import { surveyBackup } from "../../storage/snapshot/backup-state.ts";
 import { fillFromBackup, type Restored, restoredFrom } from "../restore.ts";
+import { readRevocations } from "./revocations.ts";
 
 const ending = ".replaced";
 
@@ -32,8 +33,9 @@ export async function switchOver(
   onRead: (file: BackupFile) => void,
 ): Promise<Restored> {
   const survey = await surveyBackup(backupIn(root), true, onRead);
+  const revocations = await readRevocations(root);
   for (const path of await replacedPaths(root)) await putAside(path);
-  await fillFromBackup(await layOut(root, null), survey, identity);
+  await fillFromBackup(await layOut(root, null), survey, identity, revocations);
   await renameDurably(join(recoveryIn(root), "identity.json"), join(root, "identity.json"));
   return restoredFrom(survey, identity.clusterId);
 }
