@@ -27,7 +27,8 @@ const changes = ["kill -9", "transfer", "SIGSTOP", "kill -9", "transfer"] as con
 
 export const leases: Experiment = {
   name: "leases",
-  claim: "A lease never ends early, whoever leads, and otherwise within 2 s of its time; its keys go all at once.",
+  claim:
+    "A lease never ends early, and its keys go all at once. Under one leader, it ends within 2 s unless thousands are due together.",
   does:
     `Three nodes; ${quietLeases} leases of ${formatMs(ttlMsMin)} to ${formatMs(ttlMsMax)} that nobody renews; then ${keptLeases} that are renewed, and ` +
     `${leasesBeforeEach} more that are not before each of ${changes.length} changes of leader (${changes.join(", ")}) and after a pause of a follower; ` +

@@ -1,6 +1,6 @@
 /**
  * @module
- * Experiment: a cluster of the last release is upgraded node by node under load, while each node leads in turn.
+ * Experiment: a cluster of each earlier release is upgraded node by node under load, while each node leads in turn.
  */
 
 import { join } from "node:path";
@@ -14,68 +14,80 @@ import { Load, longestGap, verifyOn } from "./load.ts";
 import { now } from "./load-protocol.ts";
 import { post } from "./member-calls.ts";
 
-/** The oldest release whose nodes work beside today's (docs/formats.md). */
-const before = "2e3d62e";
+/** Every release whose nodes work beside today's (docs/formats.md). */
+const releases = ["2e3d62e", "dbe1cd9"];
 const writers = 16;
 const gapMsMax = 5_000;
 const root = fileURLToPath(new URL("../../../", import.meta.url));
 
 export const upgrade: Experiment = {
   name: "upgrade",
-  claim: "A cluster of the last release is upgraded node by node under load, and nothing acknowledged is lost.",
+  claim: "A cluster of an earlier release is upgraded node by node under load, and nothing acknowledged is lost.",
   does:
-    `Three nodes of ${before} under load of ${writers} connections; one after the other is stopped and started as ` +
+    `For each of ${releases.join(" and ")}: three nodes under load of ${writers} connections; one after the other is stopped and started as ` +
     "today's build, and before and after each of these steps every node leads once; then the old build is started on an " +
     "upgraded directory.",
   async run(stage: Stage) {
-    const old = await buildOf(before, { root, directory: join(stage.directory, "before") });
-    const nodes = await stage.places(3);
-    await startWith(nodes, old);
-    const load = new Load({ urls: nodes.map((node) => node.url), writers, readers: 0, prefix: "upgrade" });
-    try {
-      const startedAt = now();
-      const led = [await leadInTurn(nodes)];
-      for (const node of nodes) {
-        await node.stop();
-        await node.start();
-        led.push(await leadInTurn(nodes));
-      }
-      const refusal = await refusalBy(old, nodes);
-      led.push(await leadInTurn(nodes));
-      const stoppedAt = now();
-      const report = await load.stop();
-      const verdicts = await verifyOn(nodes, load.prefix, report);
-      const gap = longestGap(report, startedAt, stoppedAt);
-      return [
-        ledCheck(led, nodes.length),
-        {
-          what: "the old build on an upgraded directory",
-          wanted: "refuses its format",
-          measured: refusal,
-          holds: /has format version \d+, this node reads \d+/.test(refusal),
-        },
-        {
-          what: "acknowledged writes",
-          wanted: "> 0",
-          measured: formatCount(report.writer.length),
-          holds: report.writer.length > 0,
-        },
-        {
-          what: "longest time without one",
-          wanted: `<= ${formatMs(gapMsMax)}`,
-          measured: formatMs(gap.ms),
-          holds: gap.ms <= gapMsMax,
-        },
-        ...lossChecks(
-          verdicts,
-          nodes.map(({ id }) => id),
-        ),
-      ];
-    } finally {
-      await load.terminate();
+    const checks: Check[] = [];
+    for (const release of releases) {
+      const ofRelease = await upgradeFrom(release, stage);
+      checks.push(...ofRelease.map((check) => ({ ...check, what: `from ${release}: ${check.what}` })));
     }
+    return checks;
   },
 };
+
+async function upgradeFrom(release: string, stage: Stage): Promise<readonly Check[]> {
+  const old = await buildOf(release, { root, directory: join(stage.directory, release) });
+  const nodes = await stage.places(3);
+  await startWith(nodes, old);
+  const load = new Load({ urls: nodes.map((node) => node.url), writers, readers: 0, prefix: "upgrade" });
+  try {
+    const startedAt = now();
+    const led = [await leadInTurn(nodes)];
+    for (const node of nodes) {
+      await node.stop();
+      await node.start();
+      led.push(await leadInTurn(nodes));
+    }
+    const refusal = await refusalBy(old, nodes);
+    led.push(await leadInTurn(nodes));
+    const stoppedAt = now();
+    const report = await load.stop();
+    const verdicts = await verifyOn(nodes, load.prefix, report);
+    const gap = longestGap(report, startedAt, stoppedAt);
+    return [
+      ledCheck(led, nodes.length),
+      {
+        what: "the old build on an upgraded directory",
+        wanted: "refuses its format",
+        measured: refusal,
+        holds: /has format version \d+, this node reads \d+|has formats of level \d+, and this release reads/.test(
+          refusal,
+        ),
+      },
+      {
+        what: "acknowledged writes",
+        wanted: "> 0",
+        measured: formatCount(report.writer.length),
+        holds: report.writer.length > 0,
+      },
+      {
+        what: "longest time without one",
+        wanted: `<= ${formatMs(gapMsMax)}`,
+        measured: formatMs(gap.ms),
+        holds: gap.ms <= gapMsMax,
+      },
+      ...lossChecks(
+        verdicts,
+        nodes.map(({ id }) => id),
+      ),
+    ];
+  } finally {
+    await load.terminate();
+    await Promise.all(nodes.map((node) => node.stop()));
+  }
+}
 
 async function startWith([first, ...others]: readonly StagedNode[], { binary }: Build): Promise<void> {
   if (first === undefined) return;
