@@ -173,6 +173,13 @@ export class RunningNode implements BalsaNode {
     this.closed.then(forget, forget);
   }
 
+  /** `GET /status` and `GET /metrics` show a resync from now until the node is ready. */
+  showResync(): void {
+    const end = (): void => this.board.set("resyncing", 0);
+    this.board.set("resyncing", 1);
+    this.ready().then(end, end);
+  }
+
   ready(): Promise<void> {
     // Several may wait at once: the command line, backups, and what heals the node.
     this.#gettingReady ??= this.#untilReady().finally(() => {
@@ -303,7 +310,8 @@ export class RunningNode implements BalsaNode {
         const request = { ...here, role: begin.learner ? "learner" : "voter" } as const;
         const surroundings = { calls, peers, say, signal, silenceMs: healSilenceMs(this.#options) };
         if (this.#credentials.of("peer").mode !== "off") await meetMembers({ calls, expectPeers, signal }, begin.url);
-        if (heal) await joinOrReclaim(begin.url, request, clusterId, surroundings);
+        if (heal)
+          await joinOrReclaim(begin.url, request, clusterId, { ...surroundings, onLost: () => this.showResync() });
         else await join(calls, begin.url, request, signal, (why) => say("info", `not joined yet: ${why}`));
         endsWhenReplaced();
       } else {

@@ -22,6 +22,7 @@ import { whileHealing } from "./heal/lock.ts";
 import { healIdentity } from "./heal/lost-identity.ts";
 import { readRecord } from "./heal/record.ts";
 import { removeSetAside } from "./heal/set-aside.ts";
+import { showingRepair } from "./heal/show-repair.ts";
 import { identify } from "./identify.ts";
 import { newLocalToken } from "./local-access.ts";
 import { NodeCalls } from "./node-calls.ts";
@@ -98,8 +99,8 @@ async function startLocked(start: Start): Promise<RunningNode> {
 
 /** A directory that has lost its data is healed first, or now, when that shows. */
 async function startOn(start: Start): Promise<RunningNode> {
-  const { options, calls } = start;
-  const isEmptied = await healIdentity(options, calls);
+  const { options, credentials, calls } = start;
+  const isEmptied = await showingRepair(options, credentials, (shown) => healIdentity(shown, calls));
   const directory = await openDataDirectory(options.data, { nodeId: options.id });
   const { loss, divergence } = await readRecord(directory.path);
   if (divergence !== undefined) throw new StartError(divergence);
@@ -111,7 +112,7 @@ async function startOn(start: Start): Promise<RunningNode> {
   } catch (cause) {
     requireReadable(directory.path); // What belongs to another user is not lost.
     if (!(cause instanceof LostDataError)) throw cause;
-    await refill(directory, cause, start);
+    await showingRepair(options, credentials, (shown) => refill(directory, cause, { ...start, options: shown }));
   }
   const emptied = await openDataDirectory(options.data, { nodeId: options.id });
   const node = await startIn(emptied, start);
@@ -121,6 +122,7 @@ async function startOn(start: Start): Promise<RunningNode> {
 
 /** What was put aside is kept when the node ends before. */
 function removeWhenReady(node: RunningNode, directory: DataDirectory): void {
+  node.showResync();
   node
     .ready()
     .then(() => removeSetAside(directory))

@@ -12,7 +12,7 @@ export async function joinOrReclaim(
   url: string,
   request: JoinRequest,
   clusterId: string,
-  surroundings: Surroundings & { readonly signal: AbortSignal },
+  surroundings: Surroundings & { readonly signal: AbortSignal; readonly onLost: () => void },
 ): Promise<void> {
   const { calls, peers, say, signal, silenceMs } = surroundings;
   const ask = (): Promise<void> => join(calls, url, request, signal, (why) => say("info", `not joined yet: ${why}`));
@@ -24,6 +24,7 @@ export async function joinOrReclaim(
     const known = await place.find();
     if (known?.httpAddr !== httpAddr || known.raftAddr !== raftAddr) throw refusal;
     say("warn", `${id} is a member of this cluster with another directory, which seems to be lost`);
+    surroundings.onLost();
     await place.giveUp((await place.awaitConsent(null, silenceMs)).url);
     await ask();
   }

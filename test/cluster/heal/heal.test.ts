@@ -9,6 +9,13 @@ import { failureOf, until, untilTrue } from "../../support/until.ts";
 /** Before a node is taken in anew it is silent for ten election timeouts. */
 const quick = { tickMs: 50, electionTimeoutTicks: 6 };
 
+/** The kinds of repair in `GET /status`; undefined while the port is closed. */
+async function repairsAt(url: string): Promise<readonly string[] | undefined> {
+  const response = await fetch(`${url}/status`).catch(() => undefined);
+  const status = (await response?.json()) as { readonly repairs: readonly { readonly kind: string }[] } | undefined;
+  return status?.repairs.map(({ kind }) => kind);
+}
+
 describe("a node that has lost its log", function () {
   this.timeout(90_000);
 
@@ -30,9 +37,13 @@ describe("a node that has lost its log", function () {
     await cluster.node("n2").crash();
     const restarted = cluster.restart("n3");
     await untilTrue("it says that it waits", () => said.some((line) => /n3: waiting to be refilled: /.test(line)));
+    await until("its status shows the wait", async () =>
+      (await repairsAt(lost.httpUrl))?.find((kind) => kind === "resync"),
+    );
     await cluster.restart("n2");
     const healed = await restarted;
     await healed.ready();
+    expect(await repairsAt(healed.httpUrl)).not.to.include("resync");
     await until("it has a vote", async () => {
       const members = await cluster.client.members.list();
       return members.find(({ id, role }) => id === "n3" && role === "voter");
@@ -77,6 +88,7 @@ describe("a node that has lost its log", function () {
       const readiness = await (await fetch(`${restarted.httpUrl}/readyz`)).text();
       return /votes and follows again once n2 has answered/.test(readiness) ? true : undefined;
     });
+    expect(await repairsAt(restarted.httpUrl)).to.deep.equal(["resync", "rollback-check"]);
     const { client } = cluster.node("n1");
     const failure = await failureOf(client.put("c", "3", { timeoutMs: 1_000 }));
     expect(failure, "the two are no quorum yet").not.to.equal(undefined);
