@@ -36,7 +36,7 @@ describe("the certificate of a removed node", function () {
     const tls = credentialsOf(id);
     const addresses = earlier === undefined ? {} : { http: new URL(earlier.httpUrl).host, raft: earlier.raftAddr };
     const closed = { tokens: "required", tls, peerTls: { ...tls, ca } } as const;
-    const node = await startNode({ id, data: join(directory, id), tickMs: 20, ...closed, ...addresses, ...options });
+    const node = await startNode({ id, data: join(directory, id), ...closed, ...addresses, ...options });
     nodes.set(id, node);
     return node;
   }
@@ -72,7 +72,7 @@ describe("the certificate of a removed node", function () {
 
   before(async () => {
     directory = await mkdtemp(join(tmpdir(), "balsa-revoked-"));
-    const first = await start("n1", { begin: { kind: "bootstrap" }, snapshotLogBytes: 1024 });
+    const first = await start("n1", { begin: { kind: "bootstrap" } });
     await first.ready();
     await first.client.tokens.create("ops", { admin: true });
     const options = { timeoutMs: 10_000, agent: agentOf("n1") };
