@@ -4,6 +4,7 @@
  */
 
 import { type ErrorCode, errorKinds, type Outcome } from "./codes.ts";
+import { removeSecretsFrom, withoutSecrets } from "./secret.ts";
 
 /** An expected refusal or an uncertain outcome, as the caller meets it. */
 export class BalsaError extends Error {
@@ -25,7 +26,8 @@ export class BalsaError extends Error {
  */
 export class StorageError extends Error {
   constructor(message: string, options?: { cause: unknown }) {
-    super(message, options);
+    super(withoutSecrets(message), options);
+    removeSecretsFrom(this.cause);
     this.name = "StorageError";
   }
 }
@@ -52,7 +54,8 @@ export class DivergedError extends StorageError {
 /** What the operator gave cannot be started with: one line that says what and how to mend it. */
 export class StartError extends Error {
   constructor(message: string, options?: { cause: unknown }) {
-    super(message, options);
+    super(withoutSecrets(message), options);
+    removeSecretsFrom(this.cause);
     this.name = "StartError";
   }
 }
