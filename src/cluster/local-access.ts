@@ -10,6 +10,7 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { StartError } from "../errors/balsa-error.ts";
 import { messageOf } from "../errors/caught.ts";
+import { errorCode, privateFileMode } from "../storage/files.ts";
 
 const fileName = "local-access.json";
 
@@ -38,10 +39,14 @@ export class LocalAccess {
   /** For `readLocalDoor`, while the node runs. Only the owner of the file can read it. */
   async show(directory: string, url: string): Promise<void> {
     const path = join(directory, fileName);
-    this.#path = path;
-    // What was left by an earlier run may belong to others.
-    rmSync(path, { force: true });
-    await writeFile(path, `${JSON.stringify({ url, token: this.token })}\n`, { mode: 0o600, flag: "wx" });
+    try {
+      // What was left by an earlier run may belong to others.
+      rmSync(path, { force: true });
+      this.#path = path;
+      await writeFile(path, `${JSON.stringify({ url, token: this.token })}\n`, { mode: privateFileMode, flag: "wx" });
+    } catch (cause) {
+      throw new StartError(`cannot write ${path}: ${errorCode(cause)}`, { cause });
+    }
   }
 
   close(): void {

@@ -12,6 +12,7 @@ import type { Configuration } from "../raft/types.ts";
 import {
   type DataDirectory,
   type DirectoryIdentity,
+  makeDataDirectory,
   newIncarnation,
   openDataDirectory,
   writeIdentity,
@@ -20,6 +21,7 @@ import { errorCode } from "../storage/files.ts";
 import { restoreAsSnapshot, type SurveyedBackup, surveyBackup } from "../storage/snapshot/backup-state.ts";
 import { PoolJobs } from "../storage/snapshot/jobs.ts";
 import { SnapshotDirectory } from "../storage/snapshot/snapshot-directory.ts";
+import { claimDirectory } from "./directory-claim.ts";
 import { threadEntry } from "./package-files.ts";
 import type { Revocations } from "./recover/revocations.ts";
 import { beginLogAfter } from "./restored-log.ts";
@@ -56,7 +58,16 @@ export async function restoreCluster(options: RestoreOptions): Promise<Restored>
   await requireEmpty(data);
   const survey = await surveyBackup(options.backup, options.withTokens, options.onRead);
   options.onVerified();
-  const directory = await openDataDirectory(data, { nodeId });
+  const lock = await claimDirectory(await makeDataDirectory(data), nodeId);
+  try {
+    await requireEmpty(data); // A node may have used it while the file was verified.
+    return await restoreInto(await openDataDirectory(data, { nodeId }), survey, nodeId);
+  } finally {
+    lock.release();
+  }
+}
+
+async function restoreInto(directory: DataDirectory, survey: SurveyedBackup, nodeId: string): Promise<Restored> {
   const clusterId = randomBytes(16).toString("hex");
   const identity = { nodeId, clusterId, incarnation: newIncarnation(), begin: { kind: "bootstrap" } } as const;
   try {

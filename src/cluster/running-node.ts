@@ -153,6 +153,8 @@ export class RunningNode implements BalsaNode {
       await this.#tellAddresses();
       if (!this.#isTemporary) await this.#localAccess.show(this.data, this.httpUrl);
     } catch (cause) {
+      // An actor that failed ends the node itself. A failure of this thread, as on a full disk, does not.
+      if (cause instanceof StartError) this.#endBecause(cause);
       await this.closed.catch(() => undefined);
       throw startErrorOf(cause);
     } finally {

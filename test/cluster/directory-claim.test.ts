@@ -1,11 +1,14 @@
 import { once } from "node:events";
-import { chmodSync, mkdirSync, mkdtempSync, readdirSync, realpathSync, rmSync, statSync } from "node:fs";
+import { chmodSync, mkdirSync, mkdtempSync, readdirSync, realpathSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { whileAtRest } from "../../src/cluster/directory-claim.ts";
 import { type LogLine, startNode } from "../../src/cluster/index.ts";
+import { restoreCluster } from "../../src/cluster/restore.ts";
+import { tryLockDirectory } from "../../src/storage/system-lock.ts";
 import { runCli } from "../cli/run-cli.ts";
 import { failureOf } from "../support/until.ts";
 import { programOf, startProcess } from "./support/program.ts";
@@ -75,6 +78,30 @@ describe("a node's data directory", function () {
     );
     const failure = await whileAtRest(data, () => failureOf(startNode({ data })));
     expect(String(failure)).to.equal(`StartError: another process uses ${data}`);
+  });
+
+  it("takes no restore if a node has started on it while the backup was verified", async () => {
+    await using source = await startNode();
+    await source.ready();
+    const backup = join(parent, "backup.balsa");
+    await writeFile(backup, await source.client.snapshot());
+    const restore = (onVerified: () => void): Promise<unknown> =>
+      failureOf(restoreCluster({ backup, data, nodeId: "n1", withTokens: false, onRead() {}, onVerified }));
+    mkdirSync(data, { recursive: true });
+    const lock = await tryLockDirectory(data);
+    const whileLocked = await restore(() => undefined);
+    lock?.release();
+    expect(String(whileLocked)).to.equal(`StartError: another process uses ${data}`);
+    expect(String(await restore(() => writeFileSync(join(data, "vote-hold"), "")))).to.contain("is not empty");
+    expect(readdirSync(data)).to.deep.equal(["vote-hold"]);
+  });
+
+  it("is released by a start that cannot write local-access.json", async () => {
+    const file = join(data, "local-access.json");
+    mkdirSync(file, { recursive: true });
+    const failure = await failureOf(startNode({ data, begin: { kind: "bootstrap" } }));
+    expect(String(failure)).to.contain(`StartError: cannot write ${file}`);
+    expect(await whileAtRest(data, async (root) => root)).to.equal(data);
   });
 
   it("is private whatever the program's umask, and a node warns if it is not", async () => {
