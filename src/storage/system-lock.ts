@@ -19,7 +19,7 @@ export interface SystemLock {
   /** Why `flock` is not held, so that exclusion is weaker. Null if it is held, or not needed. */
   readonly weakness: string | null;
   /** Takes effect at once. Call it only once. */
-  release(): void;
+  readonly release: () => void;
 }
 
 /** `O_EXLOCK` of macOS and the BSDs, which `fs.constants` lacks: `open` also takes an exclusive `flock`. */
