@@ -73,7 +73,7 @@ describe("a peer whose certificate is revoked", () => {
     expect(raft.serviceToPeers).to.deep.equal([{ to: "n2", message: members(5, "n1", "n2", "n3") }]);
   });
 
-  it("is treated as any other without TLS", async () => {
+  it("is not barred without TLS", async () => {
     const raft = await start({});
     await raft.hear(heartbeat("n4", 2));
     expect(raft.core.leaderId).to.equal("n4");
