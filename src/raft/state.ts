@@ -281,9 +281,8 @@ export function createRaft(options: RaftOptions, boot: RaftBoot): RaftState {
   const foundedOnly = boot.configuration.voters.length === 0 && log.startIndex === 0 && log.lastIndex > 0;
   if (foundedOnly) log.commitIndex = Math.max(log.commitIndex, 1);
   const change = boot.witness?.committedChange ?? null;
-  if (change !== null && termAt(log, change.index) === change.term) {
+  if (change !== null && termAt(log, change.index) === change.term)
     log.commitIndex = Math.max(log.commitIndex, change.index);
-  }
   return {
     id: options.id,
     options,

@@ -8,8 +8,11 @@ import { CodecError } from "../codec/codec-error.ts";
 import { membersMax } from "../codec/configuration.ts";
 import { booleanOf, incarnationOf, listOf, nodeIdOf, tupleOf, wholeOf } from "../codec/field.ts";
 import type { WitnessMessage, WitnessNotice, WitnessRequest, WitnessResponse } from "../raft/message.ts";
-import { type History, historyTermsMax } from "../raft/set-back/history.ts";
+import type { History } from "../raft/set-back/history.ts";
 import type { Start } from "../raft/set-back/witness.ts";
+
+/** Above what any node keeps (`src/raft/set-back/history.ts`). */
+const historyTermsMax = 256;
 
 type WithoutEnvelope<Message> = Omit<Message, "from" | "to" | "term">;
 

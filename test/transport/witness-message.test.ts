@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { CodecError } from "../../src/codec/codec-error.ts";
-import { type History, historyTermsMax } from "../../src/raft/set-back/history.ts";
+import type { History } from "../../src/raft/set-back/history.ts";
 import { witnessNoticeFrom, witnessResponseFrom, witnessToWire } from "../../src/transport/witness-message.ts";
 
 const envelope = { from: "n1", to: "n2", term: 4 };
@@ -23,8 +23,8 @@ describe("a history on the wire", () => {
   });
 
   it("is rejected with too many terms", () => {
-    const terms = Array.from({ length: historyTermsMax + 1 }, () => term);
+    const terms = Array.from({ length: 257 }, () => term);
     const wire = witnessToWire({ kind: "witnessNotice", ...envelope, reaches: [], history: { ...history, terms } });
-    expect(() => witnessNoticeFrom([...head, ...wire])).to.throw(CodecError, "more than 64 terms");
+    expect(() => witnessNoticeFrom([...head, ...wire])).to.throw(CodecError, "more than 256 terms");
   });
 });
