@@ -27,8 +27,10 @@ const forms: readonly (readonly [RegExp, string])[] = [
 /** More than a PEM key takes. */
 const examinedLengthMax = 16 * 1024;
 const encodedLengthMin = 32;
-/** A long word or path, with the lines that continue it. It is hidden as a whole if it contains random text. */
+/** A long word or path, with the lines that continue it. It is hidden if it contains random text. */
 const longWord = /(?<!\\(?:u[\da-f]{0,3})?)[\w+/-]{32,}(?:(?:\r?\n|\\r\\n|\\n)[A-Za-z\d+/]+)*={0,2}/g;
+/** The leading directories of a path, if they are lower-case words. They stay, so that the reader can tell what was hidden. */
+const plainDirectories = /^\/?(?:[a-z_-]{3,}\/)+/;
 /** Base64 and base64url. A path that mixes slashes and dashes is neither. */
 const encodedForms: readonly RegExp[] = [/[A-Za-z\d+/]{32,}/g, /[\w-]{32,}/g];
 
@@ -42,9 +44,10 @@ export function withoutSecrets(text: string): string {
   if (!suspect.test(text)) return text;
   let safe = text;
   for (const [form, replacement] of forms) safe = safe.replace(form, replacement);
-  return safe.replace(longWord, (word) =>
-    encodedForms.some((form) => word.match(form)?.some(hasRandomPart) === true) ? hidden : word,
-  );
+  return safe.replace(longWord, (word) => {
+    const isRandom = encodedForms.some((form) => word.match(form)?.some(hasRandomPart) === true);
+    return isRandom ? `${plainDirectories.exec(word)?.[0] ?? ""}${hidden}` : word;
+  });
 }
 
 /** Quotes a value for a message. Secrets are removed before it is shortened, since a part of one may not be recognized. */

@@ -30,6 +30,12 @@ describe("secrets in messages", () => {
     expect(withoutSecrets("at http://db/?a=1&access_token=abc&b=2")).to.equal("at http://db/?a=1&access_token=…&b=2");
   });
 
+  it("are removed from paths and keys, which keep their plain directories", () => {
+    const id = "kF3x9LmQ2aZp7TbW1cYv8NdR4eUs";
+    expect(withoutSecrets(`GET /key/users/${id}/profile`)).to.equal("GET /key/users/[hidden: may be a secret]");
+    expect(quoted(`users/${id}/profile`, 100)).to.equal('"users/[hidden: may be a secret]"');
+  });
+
   it("are not confused with paths, names, addresses and ids", () => {
     const harmless = [
       "/tmp/balsa-cli-A1bC2d/n1/log/segments/0000000000000001.segment",

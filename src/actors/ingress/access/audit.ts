@@ -3,9 +3,9 @@
  * The audit log: one line for each administrative request, and for denied requests up to a rate limit.
  */
 
+import { withoutSecrets } from "../../../errors/secret.ts";
 import type { Backend } from "../backend.ts";
 import type { Exchange } from "../http/exchange.ts";
-import { withoutSecrets } from "../tokens/secret.ts";
 
 /** Lines for each denial status in one window. 401 and 403 count separately, so a flood of one cannot hide the other. */
 const denialsMax = 10;

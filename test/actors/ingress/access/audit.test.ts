@@ -1,6 +1,7 @@
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { fakeClocks } from "../../../support/fake-clock.ts";
+import { leakIn, secrets } from "../../../support/secrets.ts";
 import { untilTrue } from "../../../support/until.ts";
 import { ask, RawConnection } from "../support/client.ts";
 import { FakeNode } from "../support/fake-node.ts";
@@ -91,5 +92,7 @@ describe("http: the audit log", () => {
   it("has no part of a secret at the end of a long path", async () => {
     await ask(node.port, "GET", `/key/${"k".repeat(160)}balsa_${"S".repeat(43)}`);
     expect(messages().join()).to.include("balsa_…").and.not.include("SS");
+    await ask(node.port, "GET", `/key/${"k".repeat(170)}/${secrets.body.given.slice(-44)}`);
+    expect(leakIn(messages().join(), secrets.body)).to.equal(undefined);
   });
 });
