@@ -1,6 +1,6 @@
 /**
  * @module
- * The warning for backups and exports that other local users can access: they hold all data in plain text.
+ * The warning for data directories, backups and exports that other local users can access: they hold all data in plain text.
  */
 
 import type { Stats } from "node:fs";

@@ -3,15 +3,12 @@
  * How a node starts among others of its process: from options, a directory and an identity to threads that run.
  */
 
+import { stat } from "node:fs/promises";
 import type { LinkCuts } from "../actor/context.ts";
 import { isActorThread } from "../actor/thread.ts";
+import { openModeWarning } from "../backup/open-mode.ts";
 import { LostDataError, StartError } from "../errors/balsa-error.ts";
-import {
-  type DataDirectory,
-  makeDataDirectory,
-  openDataDirectory,
-  openModeWarning,
-} from "../storage/data-directory.ts";
+import { type DataDirectory, makeDataDirectory, openDataDirectory } from "../storage/data-directory.ts";
 import { requireReadable } from "../storage/readable.ts";
 import { addressesOf } from "./addresses.ts";
 import { scheduleBackups } from "./backup-schedule.ts";
@@ -82,7 +79,7 @@ interface Start {
 async function startLocked(start: Start): Promise<RunningNode> {
   const { id, data, log } = start.options;
   const root = await makeDataDirectory(data);
-  const openMode = await openModeWarning(root);
+  const openMode = openModeWarning(`the data directory ${root}`, await stat(root));
   const { weakness, release } = await claimDirectory(root, id);
   const node = await startOn(start).catch((cause: unknown) => {
     release();

@@ -14,7 +14,7 @@
  */
 
 import { randomBytes } from "node:crypto";
-import { link, open, readdir, readFile, realpath, rm, stat } from "node:fs/promises";
+import { link, open, readdir, readFile, realpath, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { assert } from "../errors/assert.ts";
 import { StartError, StorageError } from "../errors/balsa-error.ts";
@@ -77,13 +77,6 @@ export function newIncarnation(): string {
 export async function makeDataDirectory(path: string): Promise<string> {
   await makeWritable(resolve(path));
   return await realpath(path);
-}
-
-/** A warning if the directory's mode lets other users in; otherwise null. Windows has no such modes. */
-export async function openModeWarning(root: string): Promise<string | null> {
-  const mode = (await stat(root)).mode & 0o777;
-  if ((mode & 0o077) === 0 || process.platform === "win32") return null;
-  return `other users can access the data directory ${root} (mode ${mode.toString(8)}): restrict it with chmod 700`;
 }
 
 /**
