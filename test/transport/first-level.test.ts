@@ -20,6 +20,8 @@ import { encodeHello } from "../../src/transport/hello.ts";
 import { peerMessageToWire } from "../../src/transport/message-parser.ts";
 import { member, sampleEntries, sampleMessages, sampleServices } from "./sample.ts";
 
+const ofFifthLevel = ["membersRequest", "membersResponse", "applyReport"];
+
 /** Three voters and a learner, of which one has left and one has moved, as the core makes it of the changes. */
 function configurationAfterChanges(): Configuration {
   let configuration = emptyConfiguration;
@@ -88,7 +90,9 @@ const formats: readonly (readonly [what: string, written: Uint8Array, sha256: st
       ...ofFirstLevel(sampleMessages("n1", "n2")).map((message) =>
         peerMessageToWire({ kind: "core", message, entries: undefined }),
       ),
-      ...sampleServices.map((message) => peerMessageToWire({ kind: "service", message })),
+      ...sampleServices
+        .filter(({ kind }) => !ofFifthLevel.includes(kind))
+        .map((message) => peerMessageToWire({ kind: "service", message })),
     ]),
     "cca3ab4956f0b110a6258914ffd5fe1d0ef523cbf2aac5ae5820b5858a99c290",
   ],

@@ -10,6 +10,7 @@
 
 import { StartError } from "../../errors/balsa-error.ts";
 import { type DataDirectory, newIncarnation, replaceIdentity } from "../../storage/data-directory.ts";
+import { keepIntactLog } from "./keep-log.ts";
 import { knownPlaces } from "./known-members.ts";
 import { LostPlace, type Surroundings } from "./lost-place.ts";
 import { type HealingRecord, readRecord, writeRecord } from "./record.ts";
@@ -62,6 +63,7 @@ export async function heal(directory: DataDirectory, loss: string, surroundings:
     const begin = { kind: "join", url, learner } as const;
     await replaceIdentity(directory, { ...identity, incarnation: newIncarnation(), begin });
   }
+  await keepIntactLog(directory, (message) => say("warn", message));
   await setAside(directory);
   await writeRecord(directory.path, { loss: null, givenUp: null, healedAt: [...lately, Date.now()] });
   say("warn", `${identity.nodeId} joins its cluster as a new member; what was damaged is kept until it is ready`);

@@ -14,6 +14,7 @@ import { addressesOf } from "../addresses.ts";
 import type { NodeCalls } from "../node-calls.ts";
 import type { LogLine, NodeOptions } from "../options.ts";
 import { findCluster, placeIn } from "../other-cluster.ts";
+import { keepIntactLog } from "./keep-log.ts";
 import { knownPlaces } from "./known-members.ts";
 import { beginAnew } from "./set-aside.ts";
 
@@ -47,10 +48,11 @@ export async function healIdentity(options: NodeOptions, calls: NodeCalls): Prom
   );
   if (found === null) return false;
   await requireUnused(directory);
+  await keepIntactLog(directory, (message) => say("warn", message));
   await beginAnew(directory, { nodeId: id, incarnation: newIncarnation(), ...found });
   say(
     "error",
-    `${what}, and so is the watermark: ${id} joins anew; what was there is kept as *.damaged until it is ready`,
+    `${what}, and so is the watermark: ${id} joins anew; what was damaged is kept as *.damaged until it is ready`,
   );
   return true;
 }

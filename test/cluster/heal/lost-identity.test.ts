@@ -88,6 +88,9 @@ describe("a directory that has lost identity and watermark", function () {
       await eventually("what was damaged is removed", async () => {
         return (await readdir(data)).some((name) => name.endsWith(".damaged")) ? undefined : true;
       });
+      const [kept = ""] = (await readdir(data)).filter((name) => name.startsWith("log.kept-"));
+      expect(await readdir(join(data, kept, "segments")), "the intact log stays").not.to.deep.equal([]);
+      expect(third.output).to.include(`is kept as ${join(data, kept)}`);
     } finally {
       await cluster.end();
     }
