@@ -239,8 +239,10 @@ export interface RaftState {
   changeRecordId: number;
   /** The newest terms in which entries were committed, ascending (`history.ts`). */
   committedTerms: readonly CommittedTerm[];
-  /** A leader that is ignored in that term, since its history contradicts that of this node's own leader; null: none. */
+  /** A leader that is ignored in that term, since its history contradicts this node's and it has no quorum; null: none. */
   rival: { readonly nodeId: NodeId; readonly term: Term } | null;
+  /** The leader whose last history said that it is the only voter; null: none. */
+  loneLeaderId: NodeId | null;
   /** Votes go only to logs that reach so far: the end of the longest one, when this disk was found to be set back. */
   floor: EntryId | null;
   /** This process, and those before it on the same directory. */

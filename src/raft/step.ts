@@ -40,7 +40,7 @@ import { onAppendEntriesRequest, onHeartbeatRequest } from "./replication/append
 import { advanceCommit, progressOfMember } from "./replication/commit.ts";
 import { hastenHeartbeat } from "./replication/heartbeat-request.ts";
 import { advanceMatch, becomeProbe } from "./replication/progress.ts";
-import { isContradicted, isOfRival } from "./set-back/contradiction.ts";
+import { isContradicted, isOfRival, isOutvoted } from "./set-back/contradiction.ts";
 import { dropFloor, isOfWitness, noticeContradiction, onRemembered, onWitnessMessage } from "./set-back/inquiry.ts";
 import { onInstallSnapshotRequest, onSnapshotInstalled, onSnapshotSent, onSnapshotTaken } from "./snapshot.ts";
 import type { RaftState } from "./state.ts";
@@ -114,7 +114,11 @@ function receive(state: RaftState, message: Message, { incarnation }: Server): v
   // Until it is known what this disk once held, nothing is promised and nothing acknowledged.
   if (state.inquiry !== null) return;
   if (isOfRival(state, message)) return;
-  if (isContradicted(state, message)) return noticeContradiction(state, message.from);
+  if (isContradicted(state, message)) {
+    if (isOutvoted(state, message.from)) state.rival = { nodeId: message.from, term: message.term };
+    else noticeContradiction(state, message.from);
+    return;
+  }
   if (!settleTerm(state, message)) return;
   switch (message.kind) {
     case "appendEntriesRequest":

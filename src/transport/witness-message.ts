@@ -105,16 +105,17 @@ function historyToWire(history: History | undefined): readonly unknown[] {
     firstIndex,
     previousTerm,
   ]);
-  return [[history.token, history.committed.term, history.committed.index, terms]];
+  return [[history.token, history.committed.term, history.committed.index, terms, history.isAlone]];
 }
 
 function historyFrom(value: unknown): History {
-  const [ownToken, committedTerm, committedIndex, list] = tupleOf(value, 4, "history");
+  const [ownToken, committedTerm, committedIndex, list, isAlone] = tupleOf(value, 5, "history");
   const rows = listOf(list, "history terms");
   if (rows.length > historyTermsMax) throw new CodecError(`a history of more than ${historyTermsMax} terms`, 0);
   return {
     token: wholeOf(ownToken, "history token"),
     committed: { term: wholeOf(committedTerm, "history term"), index: wholeOf(committedIndex, "history index") },
+    isAlone: booleanOf(isAlone, "history isAlone"),
     terms: rows.map((row) => {
       const [term, token, firstIndex, previousTerm] = tupleOf(row, 4, "committed term");
       return {

@@ -7,7 +7,7 @@ import { witnessNoticeFrom, witnessResponseFrom, witnessToWire } from "../../src
 const envelope = { from: "n1", to: "n2", term: 4 };
 const head = [0, "n1", "n2", 4];
 const term = { term: 3, token: 2 ** 46, firstIndex: 2 ** 40, previousTerm: 1 };
-const history: History = { token: 7, committed: { term: 4, index: 2 ** 41 }, terms: [term] };
+const history: History = { token: 7, committed: { term: 4, index: 2 ** 41 }, terms: [term], isAlone: true };
 
 describe("a history on the wire", () => {
   it("ends a notice", () => {

@@ -12,8 +12,16 @@ import { termAt } from "../log/term-runs.ts";
 import type { Message, WitnessNotice } from "../message.ts";
 import { isOfLeader } from "../message-traits.ts";
 import type { RaftState } from "../state.ts";
-import type { EntryId } from "../types.ts";
-import { addTerms, areExclusive, conflictsWith, hasHistory, historyField, recordOwnTerm } from "./history.ts";
+import type { EntryId, NodeId } from "../types.ts";
+import {
+  addTerms,
+  areExclusive,
+  conflictsWith,
+  hasHistory,
+  historyField,
+  leadsAlone,
+  recordOwnTerm,
+} from "./history.ts";
 import { votersOf } from "./voters-known.ts";
 import { remember } from "./witness.ts";
 
@@ -43,11 +51,14 @@ export function announceHistory(state: RaftState): void {
 export function compareHistory(state: RaftState, notice: WitnessNotice): "agrees" | "ignored" | "contradicted" {
   const { from, term, history } = notice;
   if (history === undefined) return "agrees";
+  if (history.isAlone) state.loneLeaderId = from;
+  else if (state.loneLeaderId === from) state.loneLeaderId = null;
   if (!conflictsWith(state, history, term)) {
     if (addTerms(state, history.terms)) remember(state);
     return "agrees";
   }
-  if (state.leaderId === null || state.leaderId === from || leadsAlone(state)) return "contradicted";
+  const hasOtherLeader = state.leaderId !== null && state.leaderId !== from && !leadsAlone(state);
+  if (!hasOtherLeader && !isOutvoted(state, from)) return "contradicted";
   state.rival = { nodeId: from, term };
   return "ignored";
 }
@@ -79,9 +90,14 @@ export function isContradicted(state: RaftState, message: Message): boolean {
   }
 }
 
-/** Nobody else can be elected while the only voter leads. */
-function leadsAlone(state: RaftState): boolean {
-  return state.role === "leader" && votersOf(state).length === 1;
+/**
+ * Whether a contradiction by this leader is ignored, because it leads alone and the voters known here have a quorum without
+ * it. Such a leader is an old copy from when this node was its learner. It stops when the leader of the others reaches it.
+ */
+export function isOutvoted(state: RaftState, leaderId: NodeId): boolean {
+  if (state.loneLeaderId !== leaderId || leadsAlone(state)) return false;
+  const voters = votersOf(state);
+  return voters.filter(({ nodeId }) => nodeId !== leaderId).length * 2 > voters.length;
 }
 
 function isOtherwiseCommitted(log: RaftLog, { term, index }: EntryId): boolean {

@@ -14,6 +14,7 @@ import { termAt } from "../log/term-runs.ts";
 import { levelOf } from "../members/configuration.ts";
 import type { RaftState } from "../state.ts";
 import type { EntryId, LogIndex, Term } from "../types.ts";
+import { votersOf } from "./voters-known.ts";
 
 /** The cluster level from which members exchange their histories. */
 const historyLevel = 5;
@@ -40,12 +41,20 @@ export interface History {
   readonly committed: EntryId;
   /** Ascending. */
   readonly terms: readonly CommittedTerm[];
+  /** The sender leads as the only voter, so it needed no vote. */
+  readonly isAlone: boolean;
 }
 
 /** The optional `history` field of a message: absent until all members can read it. */
 export function historyField(state: RaftState): { readonly history?: History } {
   if (!hasHistory(state)) return {};
-  return { history: { token: state.start.token, committed: committedEntryId(state.log), terms: heldTerms(state) } };
+  const committed = committedEntryId(state.log);
+  return { history: { token: state.start.token, committed, terms: heldTerms(state), isAlone: leadsAlone(state) } };
+}
+
+/** Nobody else can be elected while the only voter leads. */
+export function leadsAlone(state: RaftState): boolean {
+  return state.role === "leader" && votersOf(state).length === 1;
 }
 
 export function hasHistory({ configuration }: RaftState): boolean {

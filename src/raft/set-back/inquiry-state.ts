@@ -61,6 +61,7 @@ type WitnessState = Pick<
   | "lastRecordId"
   | "lateInquiry"
   | "rival"
+  | "loneLeaderId"
   | "start"
   | "startsBefore"
   | "witnessed"
@@ -74,6 +75,7 @@ export function createWitness(boot: BootWitness | undefined): WitnessState {
     committedChange: boot?.committedChange ?? null,
     committedTerms: boot?.committedTerms ?? [],
     rival: null,
+    loneLeaderId: null,
     floor: boot?.floor ?? null,
     start: boot?.start ?? { number: 0, token: 0 },
     startsBefore: boot?.startsBefore ?? [],

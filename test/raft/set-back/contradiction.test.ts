@@ -5,8 +5,9 @@ import type { RaftOptions } from "../../../src/raft/options.ts";
 import { isBeyondForgiving } from "../../../src/raft/set-back/awaited.ts";
 import { historyTermsMax } from "../../../src/raft/set-back/history.ts";
 import type { CoreCluster } from "../../support/core-cluster.ts";
+import { CoreNode, memberOf } from "../../support/core-node.ts";
 import { clusterOf, copyOf, ids, noticeTicks, restart, write } from "../../support/witnesses.ts";
-import { crashAll, expectEverywhere } from "./support.ts";
+import { addVoter, crashAll, expectEverywhere } from "./support.ts";
 
 /** What happens between a copy of a and the return of c. */
 interface Timeline {
@@ -114,12 +115,53 @@ describe("a node with committed entries that its cluster lacks", () => {
     const cluster = forked(short, long);
     const b = cluster.node("b");
     const envelope = { from: "c", to: "b", term: b.state.currentTerm + 1 };
-    const history = { token: 1, committed: { term: 2, index: 4 }, terms: cluster.node("c").state.committedTerms };
+    const terms = cluster.node("c").state.committedTerms;
+    const history = { token: 1, committed: { term: 2, index: 4 }, terms, isAlone: false };
     cluster.deliver({ kind: "witnessNotice", ...envelope, reaches: [], history });
     cluster.deliver({ kind: "heartbeatRequest", ...envelope, leaderCommit: 0, readRound: 0 });
     expect(b.state.leaderId).to.equal("a");
     expectOnlyCStops(cluster);
   });
+});
+
+describe("an old copy from when its node was the only voter, with a learner", () => {
+  for (const isCommitted of [true, false]) {
+    it(`stops, and its former learner goes on, if its term has ${isCommitted ? "" : "not "}committed`, () => {
+      const cluster = clusterOf(["a"]);
+      const a = cluster.node("a");
+      const { configuration } = a.disk;
+      const b = cluster.add("b", configuration);
+      b.crash();
+      b.options = { ...b.options, incarnation: "b" };
+      b.disk.witness = null;
+      b.restart();
+      const change = (kind: "addLearner" | "addVoter"): void => {
+        const member = { ...memberOf("b"), standing: kind === "addVoter" ? "voter" : "learner" } as const;
+        cluster.change("a", { steps: [{ kind, nodeId: "b", member }], transition: "auto" });
+        cluster.tick(2);
+      };
+      change("addLearner");
+      const copy = copyOf(a);
+      change("addVoter");
+      addVoter(cluster, "c", configuration);
+      run(cluster, "b", { elections: 0, writes: 6 });
+      crashAll(cluster);
+      a.disk = copy;
+      cluster.isolate("a");
+      restart(cluster, "b", "c");
+      cluster.heal();
+      // While its disk waits, its first entry reaches b before its history shows a conflict.
+      if (!isCommitted) a.persist = () => a.state.role !== "leader" && CoreNode.prototype.persist.call(a);
+      restart(cluster, "a");
+      cluster.elect("a");
+      cluster.tick(3);
+      expect(a.state.log.commitIndex === a.state.log.lastIndex).to.equal(isCommitted);
+      Reflect.deleteProperty(a, "persist");
+      cluster.tick(60);
+      expect(stopped(cluster)).to.deep.equal(["a"]);
+      expect(cluster.leaders.map(({ commands }) => commands.length)).to.deep.equal([7]);
+    });
+  }
 });
 
 describe("a node whose history agrees with its cluster's", () => {
