@@ -44,6 +44,8 @@ export interface Backend {
   cancel(ticket: Ticket): void;
   /** Whether this node has read its term and revision. `status` and `metrics` are wrong until then. */
   isStarted(): boolean;
+  /** Whether this node has founded a cluster that it may still give up for an older one (`founding.ts`). */
+  isFounding(): boolean;
   /** The actors whose hang makes `GET /livez` fail. */
   hungActors(): readonly WatchedActor[];
   /** The body of `GET /status`. */

@@ -28,6 +28,10 @@ export class Founding {
     this.#isAlone = parts.limits.peersAwaited > 0;
   }
 
+  get isAlone(): boolean {
+    return this.#isAlone;
+  }
+
   /** False when the request need not wait: it is for members, or for any state that this node has. */
   take(ticket: Ticket, request: IngressRequest, deadlineMs: number): boolean {
     if (!this.#isAlone || !isForData(request)) return false;

@@ -8,7 +8,7 @@ import type { Credentials } from "../../tls/credentials.ts";
 import { AuditLog, abandoned } from "./access/audit.ts";
 import type { Backend } from "./backend.ts";
 import type { NamedCounts } from "./cache/groups.ts";
-import { identifyCluster } from "./http/cluster-id.ts";
+import { type CurrentClusterId, identifyCluster } from "./http/cluster-id.ts";
 import type { Exchange } from "./http/exchange.ts";
 import { Guard } from "./http/guard.ts";
 import type { HttpOptions } from "./http/options.ts";
@@ -25,12 +25,14 @@ export class Router {
   readonly #guard: Guard;
   readonly #audit: AuditLog;
   readonly #subjects: Subjects;
+  readonly #clusterId: CurrentClusterId;
 
   constructor(backend: Backend, options: HttpOptions) {
     this.#requests = new PendingRequests(backend, options);
     this.#guard = new Guard(options);
     this.#audit = new AuditLog(backend);
     this.#subjects = createSubjects(this.#requests);
+    this.#clusterId = () => (backend.isFounding() ? null : options.clusterId);
   }
 
   get watches(): WatchCounts {
@@ -91,9 +93,9 @@ export class Router {
       throw new BalsaError("BAD_REQUEST", "only HTTP/1.0 and HTTP/1.1 are spoken here");
     if (url.charCodeAt(0) !== 0x2f) throw new BalsaError("BAD_REQUEST", "the request target is not a path");
     if (isPreflight(request)) return answerPreflight(exchange);
-    const { tokens, clusterId } = this.#requests.options;
+    const { tokens } = this.#requests.options;
     // Where tokens are required, only authenticated callers learn the cluster id.
-    if (tokens !== "required") identifyCluster(exchange, clusterId);
+    if (tokens !== "required") identifyCluster(exchange, this.#clusterId);
     const mark = url.indexOf("?");
     const path = mark < 0 ? url : url.slice(0, mark);
     if (path.includes("#")) throw new BalsaError("BAD_REQUEST", "a # in a path is written %23");
@@ -113,8 +115,8 @@ export class Router {
   }
 
   #onAdmitted(exchange: Exchange, endpoint: Endpoint, target: Target): void {
-    const { tokens, clusterId } = this.#requests.options;
-    if (tokens === "required" && endpoint.right !== "none") identifyCluster(exchange, clusterId);
+    const { tokens } = this.#requests.options;
+    if (tokens === "required" && endpoint.right !== "none") identifyCluster(exchange, this.#clusterId);
     if (endpoint.right === "admin" && isAudited(exchange.request.method, target.path)) this.#audit.follow(exchange);
     endpoint.answer(this.#subjects, exchange, target);
   }

@@ -274,6 +274,10 @@ class IngressThread implements RunningActor, Backend {
     return this.#ingress.isStarted;
   }
 
+  isFounding(): boolean {
+    return this.#ingress.isFounding;
+  }
+
   hungActors(): readonly WatchedActor[] {
     return this.#watchdog.hung;
   }

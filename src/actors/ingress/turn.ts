@@ -132,6 +132,11 @@ export class Ingress {
     return this.#startWaits.isStarted;
   }
 
+  /** Whether this node has founded a cluster that it may still give up for an older one. */
+  get isFounding(): boolean {
+    return this.#founding.isAlone;
+  }
+
   /** Requests that wait for an answer, and writes whose fate is open though nobody waits for them any more. */
   get pending(): number {
     return this.#waits.size;

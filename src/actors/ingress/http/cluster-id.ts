@@ -7,13 +7,22 @@ import { BalsaError } from "../../../errors/balsa-error.ts";
 import type { Exchange } from "./exchange.ts";
 
 /**
- * Adds the id to the response. Throws COMPACTED if the request names another cluster: its revisions and lease ids mean
- * something else here.
+ * The id of this node's cluster. Null while the node is founding one: it may only have lost its directory, and clients must
+ * not take that for a replaced cluster.
  */
-export function identifyCluster(exchange: Exchange, clusterId: string): void {
-  exchange.clusterId = clusterId;
+export type CurrentClusterId = () => string | null;
+
+/**
+ * Adds the id to the response. Throws COMPACTED if the request names another cluster: its revisions and lease ids mean
+ * something else here. Throws NO_LEADER if that is not decided yet.
+ */
+export function identifyCluster(exchange: Exchange, current: CurrentClusterId): void {
+  exchange.clusterId = current;
   const expected = exchange.request.headers["balsa-cluster-id"];
-  if (expected === undefined || expected === clusterId) return;
+  if (expected === undefined) return;
+  const clusterId = current();
+  if (clusterId === null) throw new BalsaError("NO_LEADER", "this node does not know yet which cluster it belongs to");
+  if (expected === clusterId) return;
   throw new BalsaError(
     "COMPACTED",
     `the request names another cluster in Balsa-Cluster-Id; this is cluster ${clusterId}: read the state again`,

@@ -64,8 +64,8 @@ export class Exchange {
   details: LogFields | undefined = undefined;
   /** The origin that the answer's CORS fields name; empty for none. */
   origin = "";
-  /** The value of the response's `Balsa-Cluster-Id`; empty for none. */
-  clusterId = "";
+  /** Gives the response's `Balsa-Cluster-Id`, or null for none. Called when the response is written. */
+  clusterId: (() => string | null) | undefined = undefined;
   /** Whether the connection ends with this answer. */
   closing = false;
   answered = false;
@@ -156,7 +156,8 @@ export class Exchange {
     if (this.grant !== undefined && !this.isJudged && status < 400)
       throw new BalsaError("FORBIDDEN", "no right of the token covers this");
     this.answered = true;
-    if (this.clusterId !== "") headers.push("Balsa-Cluster-Id", this.clusterId);
+    const clusterId = this.clusterId?.() ?? null;
+    if (clusterId !== null) headers.push("Balsa-Cluster-Id", clusterId);
     if (this.origin !== "") {
       headers.push("Access-Control-Allow-Origin", this.origin, "Vary", "Origin");
       headers.push("Access-Control-Expose-Headers", exposedFields);

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
 import { ask, problemOf } from "../support/client.ts";
-import { FakeNode } from "../support/fake-node.ts";
+import { FakeNode, memberAt } from "../support/fake-node.ts";
 import { giveToken } from "../support/tokens.ts";
 
 describe("http: Balsa-Cluster-Id", () => {
@@ -35,6 +35,24 @@ describe("http: Balsa-Cluster-Id", () => {
     expect(reply.headers["balsa-cluster-id"]).to.equal("c1");
     expect(node.asked.map(({ kind }) => kind)).not.to.include("propose");
     expect((await ask(node.port, "PUT", "/key/a", { headers: { "balsa-cluster-id": "c1" } })).status).to.equal(204);
+  });
+
+  it("is withheld by a founder that may only have lost its directory, until its peers have joined", async () => {
+    node = await FakeNode.start({ peersAwaited: 2 }, (fake) => {
+      fake.configuration = { ...fake.configuration, voters: ["n1"], members: { n1: memberAt(8091) } };
+    });
+    const named = { headers: { "balsa-cluster-id": "c0" } };
+    const rejected = await ask(node.port, "PUT", "/key/a", named);
+    expect(problemOf(rejected)).to.include({ status: 503, code: "NO_LEADER", outcome: "not-applied" });
+    for (const reply of [rejected, await ask(node.port, "GET", "/status")])
+      expect(reply.headers).not.to.have.property("balsa-cluster-id");
+
+    const held = ask(node.port, "PUT", "/key/a");
+    const members = { n1: memberAt(8091), n2: memberAt(8092) };
+    node.configuration = { ...node.configuration, voters: ["n1", "n2"], members };
+    node.tellLeadership();
+    expect((await held).headers["balsa-cluster-id"]).to.equal("c1");
+    expect((await ask(node.port, "PUT", "/key/a", named)).status).to.equal(410);
   });
 
   it("can be read and sent by an allowed origin", async () => {

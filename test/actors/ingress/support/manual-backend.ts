@@ -63,6 +63,9 @@ export class ManualBackend implements Backend {
   isStarted(): boolean {
     return true;
   }
+  isFounding(): boolean {
+    return false;
+  }
   hungActors(): ReturnType<Backend["hungActors"]> {
     return [];
   }
