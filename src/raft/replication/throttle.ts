@@ -14,14 +14,18 @@ import type { RaftState } from "../state.ts";
 import type { NodeId } from "../types.ts";
 import type { Progress } from "./progress.ts";
 
-/** Rates are compared over windows of this length. */
-const windowMs = 3_000;
+/** A store stalls for seconds while LevelDB compacts, so rates are averaged from the start of a window, for at least this long. */
+const measureMsMin = 3_000;
+/** For the same reason, a voter has this long to show that it gains under a limit. */
+const gainMsMin = 6_000;
+/** After this long, a window without a limit measures the writers' rate again. */
+const windowMsMax = 15_000;
 /** The share of their rate that writers keep. It is above one half because the measured rate is inexact. */
 const writerShare = 0.6;
-/** After this many limited windows, one without a limit measures the writers' rate again. */
-const limitedWindowsMax = 4;
+/** The slower of both rates must be this share of the faster one. The margin above `writerShare` makes a gain likely. */
+const rateRatioMin = 0.75;
 /** The longest that one commit is delayed. */
-const delayMsMax = 1_000;
+const delayMsMax = 2_000;
 
 /** The current window. Positions are offsets in the log, in bytes (`bytesUpTo`). */
 export interface Throttle {
@@ -36,13 +40,12 @@ export interface Throttle {
 
 /** A token bucket. */
 interface CommitLimit {
-  readonly bytesPerTick: number;
+  /** Rises with the rate of the voter, so that writers benefit when the machine gets faster. */
+  bytesPerTick: number;
   /** Commits wait while this is not positive. */
   creditBytes: number;
   /** The position up to which commits are paid for. */
   chargedPosition: number;
-  /** Including the current window. */
-  windowsLeft: number;
 }
 
 /** Must the commit index wait for a later tick? A change of members or of the leader never waits. */
@@ -85,7 +88,9 @@ function advanceWindow(state: RaftState, throttle: Throttle): Throttle | null {
   if (voters.length === 0) return null;
   throttle.ticks += 1;
   if (limit !== null) limit.creditBytes += limit.bytesPerTick;
-  if (throttle.ticks * options.tickMs < windowMs) return throttle;
+  const elapsedMs = throttle.ticks * options.tickMs;
+  if (elapsedMs < (limit === null ? measureMsMin : gainMsMin)) return throttle;
+  if (elapsedMs >= windowMsMax) return startWindow(state, null);
 
   const position = bytesUpTo(log.weight, log.commitIndex);
   const written = position - throttle.commitPosition;
@@ -93,20 +98,15 @@ function advanceWindow(state: RaftState, throttle: Throttle): Throttle | null {
     ...voters.map(({ id, matchIndex }) => bytesUpTo(log.weight, matchIndex) - (matchPositions.get(id) ?? 0)),
   );
   if (limit !== null) {
-    limit.windowsLeft -= 1;
-    return startWindow(state, acknowledged > written && limit.windowsLeft > 0 ? limit : null);
+    limit.bytesPerTick = Math.max(limit.bytesPerTick, (writerShare * acknowledged) / throttle.ticks);
+    return acknowledged > written ? throttle : startWindow(state, null);
   }
   // No limit for a voter that would not gain under it, or that gains fast enough without it.
-  const allowed = writerShare * Math.max(written, acknowledged);
-  if (allowed >= Math.min(written, acknowledged)) return startWindow(state, null);
-  const bytesPerTick = allowed / throttle.ticks;
+  const faster = Math.max(written, acknowledged);
+  if (Math.min(written, acknowledged) <= rateRatioMin * faster) return throttle;
+  const bytesPerTick = (writerShare * faster) / throttle.ticks;
   note(state, `limits commits to ${Math.round(bytesPerTick)} bytes per tick: a lagging voter is catching up`);
-  return startWindow(state, {
-    bytesPerTick,
-    creditBytes: bytesPerTick,
-    chargedPosition: position,
-    windowsLeft: limitedWindowsMax,
-  });
+  return startWindow(state, { bytesPerTick, creditBytes: bytesPerTick, chargedPosition: position });
 }
 
 /** The responsive voters that are catching up from the log, and lack more than `lagBytes` of what is committed. */

@@ -80,6 +80,18 @@ describe("writers that never pause", () => {
     expect(run.a.proposals.refused).to.deep.equal([]);
   });
 
+  it("let a voter gain whose store works in bursts, with pauses of four seconds", () => {
+    const run = new Run();
+    const before = run.lag;
+    for (let burst = 0; burst < 6; burst += 1) {
+      run.followerRate = 0;
+      run.run(40);
+      run.followerRate = 3 * fullRate;
+      run.run(20);
+    }
+    expect(run.lag).to.be.below(before - 600);
+  });
+
   for (const [name, followerRate, isLearner] of [
     ["a voter that would not gain", 5, false],
     ["a voter that applies nothing", 0, false],
@@ -90,16 +102,24 @@ describe("writers that never pause", () => {
       const run = new Run({ isLearner });
       run.followerRate = followerRate;
       // Every follower gains at first, while its buffers fill.
-      run.run(2 * ticksPerWindow + 5);
+      run.run(4 * ticksPerWindow);
       expect(run.run(5 * ticksPerWindow)).to.equal(1);
     });
 
-  it("are released within one window when the voter stops gaining", () => {
+  it("are released within six seconds when the voter stops gaining", () => {
     const run = new Run();
     run.runUntilDelayed();
     run.followerRate = 2;
-    run.run(ticksPerWindow + 1);
+    run.run(2 * ticksPerWindow + 1);
     expect(run.run(3 * ticksPerWindow)).to.equal(1);
+  });
+
+  it("speed up when the voter does", () => {
+    const run = new Run();
+    run.runUntilDelayed();
+    run.followerRate = 2 * fullRate;
+    run.run(2 * ticksPerWindow);
+    expect(run.run(ticksPerWindow)).to.equal(1);
   });
 
   it("are released within an election timeout when the voter dies", () => {
@@ -110,7 +130,7 @@ describe("writers that never pause", () => {
     expect(run.run(ticksPerWindow)).to.equal(1);
   });
 
-  it("wait at most a second, even behind a write that is far above the limit", () => {
+  it("wait at most two seconds, even behind a write that is far above the limit", () => {
     const run = new Run();
     run.runUntilDelayed();
     const { cluster, a } = run;
@@ -120,7 +140,7 @@ describe("writers that never pause", () => {
     cluster.propose("a", "x");
     cluster.settle();
     expect(a.state.log.commitIndex).to.equal(a.state.log.lastIndex - 1);
-    cluster.tick(10);
+    cluster.tick(20);
     expect(a.state.log.commitIndex).to.equal(a.state.log.lastIndex);
   });
 
