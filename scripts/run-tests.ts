@@ -1,19 +1,26 @@
 /**
  * @module
  * `npm test [-- PLACE...]`: runs the tests in these files or folders of `test`, or all of them. What is neither is
- * mocha's, as in `npm test -- test/kv --grep lease`.
+ * mocha's, as in `npm test -- test/kv --grep lease`. Files run in parallel, unless `--no-parallel` is given.
  */
 
 import { spawnSync } from "node:child_process";
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { createRequire } from "node:module";
+import { availableParallelism } from "node:os";
 import { join, normalize } from "node:path";
 
 const places = process.argv.slice(2).filter(isPlace);
 const forMocha = process.argv.slice(2).filter((argument) => !isPlace(argument));
 const files = (places.length === 0 ? ["test"] : places).flatMap(testsIn);
 const mocha = createRequire(import.meta.url).resolve("mocha/bin/mocha.js");
-const { status } = spawnSync(process.execPath, [mocha, ...forMocha, ...files], { stdio: "inherit" });
+// Tests with real nodes mostly wait for timers, so one more process than there are cores keeps these busy.
+const parallel = files.length > 1 ? ["--parallel", "--jobs", `${Math.min(availableParallelism() + 1, 8)}`] : [];
+const { status } = spawnSync(
+  process.execPath,
+  [mocha, ...(forMocha.includes("--no-parallel") ? [] : parallel), ...forMocha, ...files],
+  { stdio: "inherit" },
+);
 process.exitCode = status ?? 1;
 
 function isPlace(argument: string): boolean {

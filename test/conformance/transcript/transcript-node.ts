@@ -190,6 +190,8 @@ export class TranscriptNode {
 
   #takeNew(messages: readonly Message[]): void {
     for (const message of messages) {
+      // The notice carries the leader's history, for which etcd has no message. It changes nothing in a sound cluster.
+      if (message.kind === "witnessNotice") continue;
       if (this.#seen.has(message)) continue;
       this.#seen.add(message);
       if (isAnswerToWrite(message)) this.#answers.push(message);
