@@ -14,8 +14,8 @@ import { after, before, describe, it } from "mocha";
 
 const root = fileURLToPath(new URL("../../../", import.meta.url));
 /** For all that is fetched. What has not come by then is skipped. */
-const fetchMsMax = 40_000;
-const runMsMax = 60_000;
+const fetchMsMax = 180_000;
+const runMsMax = 120_000;
 /** How npm calls it when a registry does not answer, or does not give what is asked for. */
 const notFetched =
   /code (?:E[45]\d\d|ENOTFOUND|EAI_AGAIN|ECONN\w+|E\w*TIMEDOUT|ERR_SOCKET_TIMEOUT|ENOTCACHED|ENETUNREACH)/;
