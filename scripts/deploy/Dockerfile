@@ -1,13 +1,10 @@
-# One node. From the root of the repository: docker build -f scripts/deploy/Dockerfile -t balsa .
+# One node. From the root of the repository, or of the installed package: docker build -f scripts/deploy/Dockerfile -t balsa .
 
 FROM node:24-slim AS build
 WORKDIR /build
-COPY package.json package-lock.json ./
-RUN npm ci
-COPY tsconfig.base.json ./
-COPY src ./src
-COPY workers ./workers
-RUN npx tsc -b src/cli && npm run bundle && npm prune --omit=dev
+COPY . .
+# A repository has sources, and perhaps an outdated build. The package has only the build.
+RUN if [ -d src ]; then rm -rf dist && npm ci && npx tsc -b src/cli && npm run bundle && npm prune --omit=dev; else npm install --omit=dev; fi
 
 FROM node:24-slim
 WORKDIR /opt/balsa

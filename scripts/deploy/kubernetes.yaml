@@ -65,8 +65,7 @@ spec:
         - name: balsa
           image: balsa
           imagePullPolicy: IfNotPresent
-          # On a directory that was used before, `--join` does nothing, so it stays. A pod that was scaled away and comes
-          # back has its old volume, but is no member any more: it is let in again. For all others that changes nothing.
+          # On a directory that was used before, `--join` does nothing, so it stays.
           command: ["/bin/sh", "-c"]
           args:
             - |
@@ -79,10 +78,6 @@ spec:
                 kill $!
                 wait $!
                 exec balsa serve
-              fi
-              if [ -d "$BALSA_DATA" ]; then
-                balsa member add "$BALSA_ID" --http "$BALSA_ADVERTISE_HTTP" --raft "$BALSA_ADVERTISE_RAFT" \
-                  --endpoints "$CLUSTER_URL" --timeout-ms 2000 >/dev/null
               fi
               exec balsa serve --join "$CLUSTER_URL"
           env:

@@ -33,7 +33,7 @@ function instructions(name: string): readonly string[] {
 }
 
 describe("the Dockerfile", () => {
-  it("copies what is there, and what its ignore file lets through", () => {
+  it("builds from the sources of a repository, or from the build of the package", () => {
     const allowed = (files["Dockerfile.dockerignore"] ?? "")
       .split("\n")
       .filter((line) => line.startsWith("!"))
@@ -41,8 +41,10 @@ describe("the Dockerfile", () => {
     const copied = instructions("COPY")
       .filter((line) => !line.startsWith("--from"))
       .flatMap((line) => line.split(" ").slice(0, -1));
-    expect(copied).to.have.members(allowed);
-    for (const source of copied) expect(existsSync(new URL(source, root)), source).to.equal(true);
+    expect(copied).to.deep.equal(["."]);
+    const sources = ["package-lock.json", "tsconfig.base.json", "src", "workers"];
+    expect(allowed).to.have.members(["package.json", ...sources, "dist/src", "dist/threads"]);
+    for (const source of allowed) expect(existsSync(new URL(source, root)), source).to.equal(true);
   });
 
   it("takes over into the image what the build stage has: sources of it, or made there", () => {
@@ -105,6 +107,7 @@ describe("what is deployed", () => {
     "--now",
     "--unit",
     "--follow",
+    "--no-deps",
   ];
 
   for (const name of names) {
@@ -158,6 +161,27 @@ describe("what is deployed", () => {
     expect(unit).to.include.members(["ExecStart=balsa serve", "DynamicUser=yes", "StateDirectory=balsa"]);
     expect(unit.find((line) => line.startsWith("Environment="))).to.include("BALSA_DATA=/var/lib/balsa");
     expect(Number(/^TimeoutStopSec=(\d+)$/m.exec(unit.join("\n"))?.[1])).to.be.above(10);
+  });
+
+  it("uses no specifier that systemd 247 lacks, and finds each credential where systemd puts it", () => {
+    const unit = files["balsa.service"] ?? "";
+    expect([...new Set(unit.match(/%./g))]).to.deep.equal(["%n"]);
+    const loaded = [...unit.matchAll(/^LoadCredential=([^:]+):/gm)].map(([, name]) => `/run/credentials/%n/${name}`);
+    const used = [...unit.matchAll(/TLS_\w+=(\S+)/g)].map(([, path]) => path);
+    expect([...new Set(used)]).to.have.members(loaded);
+  });
+
+  it("has certificates for every name under which Kubernetes clients are accepted", () => {
+    const [, allowed = ""] = /BALSA_ALLOWED_HOST\n +value: "(.+)"/.exec(files["kubernetes.yaml"] ?? "") ?? [];
+    const [, certified = ""] = /cert node \$pod --host (\S+)/.exec(files["README.md"] ?? "") ?? [];
+    expect(certified.split(",")).to.include.members(allowed.replaceAll("$(NAMESPACE)", "default").split(","));
+  });
+
+  it("builds nothing in the Compose command whose output is the token", () => {
+    expect(files["README.md"]).to.include(
+      "docker compose up certificates\ndocker compose run --rm -T --no-deps begin > ops.token\n",
+    );
+    expect(files["compose.yaml"]).to.match(/^x-node: &node\n(?: .*\n)* {2}pull_policy: never\n/m);
   });
 
   it("builds one image, for all nodes of a machine", () => {

@@ -100,7 +100,7 @@ describe("the start command for Kubernetes", function () {
     await ended;
   }
 
-  it("waits for the first node, and lets a pod in again that was scaled away", async () => {
+  it("waits for the first node, and takes a removed pod back when an admin adds it", async () => {
     const early = start(1);
     await early.waits;
     await Promise.all([start(0, { FIRST_NODE: "balsa-0" }).ready, early.ready]);
@@ -110,7 +110,11 @@ describe("the start command for Kubernetes", function () {
     const env = tlsOf(0);
     expect(await runCli(["member", "remove", "balsa-1", ...endpoints], { env })).to.include({ code: 0 });
     await end(early, "SIGTERM");
-    await start(1).ready;
+    const returned = start(1);
+    const { http, raft } = addressesOf(1);
+    const add = ["member", "add", "balsa-1", "--http", http, "--raft", raft, "--timeout-ms", "60000", ...endpoints];
+    expect(await runCli(add, { env })).to.include({ code: 0 });
+    await returned.ready;
     const { stdout } = await runCli(["member", "list", ...endpoints], { env });
     expect(stdout.toString()).to.match(/^balsa-1 role=voter /m);
   });

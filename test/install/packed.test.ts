@@ -1,9 +1,10 @@
 import { execFileSync } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { posix } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { before, describe, it } from "mocha";
+import { flawsOfDocument } from "../../scripts/tidy-documents.ts";
 
 const root = fileURLToPath(new URL("../../../", import.meta.url));
 
@@ -70,7 +71,7 @@ describe("the package", () => {
     packed = packedFiles();
   });
 
-  it("holds the code, the types that users see, and the pages: nothing else", () => {
+  it("holds the code, the types that users see, the pages and the deployment files: nothing else", () => {
     const folders = readFileSync(posix.join(root, "tsconfig.json"), "utf8").matchAll(/"path": "src\/([\w-]+)/g);
     const code = [...new Set([...folders].map(([, folder = ""]) => `dist/src/${folder}/*.js`))];
     const kinds = [
@@ -78,6 +79,7 @@ describe("the package", () => {
       ...["actor", "client", "cluster", "errors", "store-cache", "tls"].map((folder) => `dist/src/${folder}/*.d.ts`),
       ...["dist/src/cli/*.json", "dist/threads/*.cjs"],
       ...["CHANGELOG.md", "LICENSE", "README.md", "docs/*.md", "package.json"],
+      ...readdirSync(posix.join(root, "scripts/deploy")).map((name) => `scripts/deploy/${name}`),
     ];
     expect([...new Set(packed.map(kindOf))]).to.have.members(kinds);
   });
@@ -87,6 +89,16 @@ describe("the package", () => {
     const needed = withImports([...filesNamed(), ...programs]);
     expect(needed).to.include("dist/src/client/index.d.ts");
     expect(needed.filter((path) => !packed.includes(path))).to.deep.equal([]);
+  });
+
+  it("has no dead link in its pages", () => {
+    const read = (path: string): string | undefined =>
+      packed.includes(path) ? readFileSync(posix.join(root, path), "utf8") : undefined;
+    const dead = packed
+      .filter((path) => path.endsWith(".md"))
+      .flatMap((path) => flawsOfDocument(path, read(path) ?? "", read).map(({ why }) => `${path}: ${why}`))
+      .filter((flaw) => flaw.includes("a link to"));
+    expect(dead).to.deep.equal([]);
   });
 
   it("names no source map, since it has none", () => {
