@@ -17,9 +17,11 @@ export class AwaitedSignal {
   #ended = false;
   #release: (() => void) | undefined;
 
-  constructor() {
+  /** `refresh` runs before each read of the signal's state, and may fire it: a blocked program has run no timers. */
+  constructor(refresh: () => void) {
     this.signal = this.#controller.signal;
     this.#count(this.signal);
+    refreshBeforeReads(this.signal, refresh);
   }
 
   fire(reason: unknown): void {
@@ -68,6 +70,22 @@ export class AwaitedSignal {
       this.#release = undefined;
     }
   }
+}
+
+function refreshBeforeReads(signal: AbortSignal, refresh: () => void): void {
+  const prototype = Object.getPrototypeOf(signal) as AbortSignal;
+  const read = (name: "aborted" | "reason"): unknown => {
+    refresh();
+    return Reflect.get(prototype, name, signal);
+  };
+  const throwIfAborted = (): void => {
+    if (signal.aborted) throw signal.reason;
+  };
+  Object.defineProperties(signal, {
+    aborted: { get: () => read("aborted"), configurable: true },
+    reason: { get: () => read("reason"), configurable: true },
+    throwIfAborted: { value: throwIfAborted, configurable: true, writable: true },
+  });
 }
 
 /**

@@ -34,13 +34,13 @@ const keepAliveMsMax = 60_000;
  *
  * This side takes it for lost as soon as the cluster may have ended it. That is one TTL after it sent the last renewal
  * that was answered, by this machine's monotonic clock. So a running process knows before the cluster ends the lease. A
- * paused one learns of it only when it runs again.
+ * paused or blocked one learns of it when it next reads `lost`.
  */
 export class HeldLease implements AsyncDisposable {
   readonly id: string;
   readonly ttlMs: number;
   readonly #requests: LeaseCalls;
-  readonly #lost = new AwaitedSignal();
+  readonly #lost = new AwaitedSignal(() => this.#loseIfExpired());
   readonly #calls = new AbortController();
   #surelyUntilMs: number;
   #ended = false;
@@ -122,8 +122,12 @@ export class HeldLease implements AsyncDisposable {
   }
 
   #onExpiry(): void {
-    if (performance.now() < this.#surelyUntilMs) this.#watchExpiry();
-    else this.#lose(`it could not be kept alive for ${this.ttlMs} ms`);
+    this.#loseIfExpired();
+    this.#watchExpiry();
+  }
+
+  #loseIfExpired(): void {
+    if (performance.now() >= this.#surelyUntilMs) this.#lose(`it could not be kept alive for ${this.ttlMs} ms`);
   }
 
   #lose(why: string, code: ErrorCode = "LEASE_NOT_FOUND"): void {

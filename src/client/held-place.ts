@@ -58,9 +58,10 @@ export function heldCompare({ key, fence }: Pick<Place, "key" | "fence">): Compa
 export class HeldPlace {
   readonly place: Place;
   readonly #link: ClusterLink;
-  readonly #lost = new AwaitedSignal();
+  /** Reading the lease's signal fires it if the lease has expired, and that fires this one. */
+  readonly #lost = new AwaitedSignal(() => void this.place.lease.lost.aborted);
   readonly #ending = new AbortController();
-  readonly #unlink: () => void;
+  readonly #unlink: () => void = () => undefined;
 
   /** `since`: a revision at which the key was there. */
   constructor(link: ClusterLink, place: Place, since: number) {
