@@ -5,6 +5,7 @@
 
 import { BalsaError } from "../errors/balsa-error.ts";
 import { base64Of, bytesOfBase64 } from "./base64.ts";
+import { warnOnce } from "./warn.ts";
 
 /** Text is UTF-8. */
 export type KeyLike = string | Uint8Array;
@@ -15,6 +16,10 @@ export function bytesOf(value: KeyLike): Uint8Array {
 
 /** The text that a key or a value is; throws a TypeError when its bytes are not UTF-8. */
 export function textOf(bytes: Uint8Array): string {
+  if (bytes === undefined)
+    warnOnce(
+      'textOf(undefined) returns "": is a key missing, or a field misspelt? The value of a change is item.value',
+    );
   return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
 }
 

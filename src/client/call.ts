@@ -51,6 +51,8 @@ export interface Call extends CallOptions {
   readonly background?: boolean | undefined;
   /** Whether it waits behind no other call of the client, since something is lost when it comes late. Default false. */
   readonly urgent?: boolean | undefined;
+  /** Whether the node holds the request until something else has happened, as with `minRevision`. Default false. */
+  readonly waits?: boolean | undefined;
   readonly repetition: Repetition;
   /** Names the write when its turn has come; it may be repeated as that says then. */
   readonly names?: WriteNames | undefined;

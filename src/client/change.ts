@@ -15,11 +15,13 @@ interface AnyChange {
   readonly revision: number;
   /** Where the watch stands after this change: `since` of the next one. */
   readonly id: string;
+  /** The whole key, with the watched prefix. */
   readonly key: Uint8Array;
   /** What the key was before, when that was asked for and it was there. */
   readonly previous?: Item;
 }
 
+/** A change of one key. After a put, the new value is `item.value`; a delete has no `item`. */
 export type Change =
   | (AnyChange & { readonly kind: "put"; readonly item: Item })
   | (AnyChange & { readonly kind: "delete" });

@@ -57,8 +57,8 @@ export class ClusterLink {
   }
 
   /** A read that takes no level. */
-  async get(path: string, { signal, timeoutMs }: CallOptions): Promise<Answer> {
-    return await this.ask({ method: "GET", path, ...this.freshness({}), signal, timeoutMs });
+  async get(path: string, { signal, timeoutMs }: CallOptions, more: Pick<Call, "waits"> = {}): Promise<Answer> {
+    return await this.ask({ method: "GET", path, ...more, ...this.freshness({}), signal, timeoutMs });
   }
 
   /** As `read`, and a success is left open. */

@@ -21,7 +21,7 @@ export interface QueueOptions {
   readonly ttlMs?: number | undefined;
   /** Ends the waiting, which then throws the signal's reason; what is held already it does not touch. */
   readonly signal?: AbortSignal | undefined;
-  /** How long to wait in line, at most; then `TIMEOUT`. No bound by default, 0 takes a free place or none. */
+  /** How long to wait in line, at most; then `TIMEOUT`. No bound by default, 0 or less takes a free place or none. */
   readonly waitMs?: number | undefined;
 }
 

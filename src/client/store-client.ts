@@ -12,6 +12,7 @@ import { bytesOf, type KeyLike, keyPath, textOf } from "./bytes.ts";
 import { CachedValues, Caches } from "./caches.ts";
 import { type CallOptions, once, read, type WriteOptions } from "./call.ts";
 import { Caller } from "./caller.ts";
+import type { Change } from "./change.ts";
 import {
   checkCallOptions,
   checkDeleteOptions,
@@ -58,7 +59,8 @@ import { type Watch, type Watched, type WatchOptions, watch } from "./watch.ts";
 export interface ClientOptions {
   /**
    * URLs of nodes, as `http://127.0.0.1:8091`; without a scheme, `http://` is meant. With `tls`, and with a
-   * `token` for other machines, it is `https://`.
+   * `token` for other machines, it is `https://`. A path is a prefix for all requests, as behind a proxy.
+   * `user:password@` is sent as Basic authentication.
    */
   readonly endpoints: readonly string[];
   /** How nodes with `https://` are known, and this client to them. Node.js only: elsewhere the platform decides. */
@@ -135,7 +137,9 @@ export class StoreClient implements AsyncDisposable {
     this.caches = new Caches(this.#link);
     const askCluster: AskCluster = (method, path, body) => {
       const bytes = body === undefined ? {} : { body: jsonBody(body) };
-      return this.#link.call({ method, path, ...bytes, repetition: method === "GET" ? read : once });
+      const isRead = method === "GET";
+      // A change of members waits until a node has caught up.
+      return this.#link.call({ method, path, ...bytes, repetition: isRead ? read : once, waits: !isRead });
     };
     this.members = new Members(askCluster);
     this.tokens = new Tokens(askCluster);
@@ -277,6 +281,16 @@ export class StoreClient implements AsyncDisposable {
    * The changes of a key or a range from now on, in order, none missed and none twice; it resumes by itself, on any
    * endpoint.
    */
+  watch<Result extends Watch = Watch>(watched: Watched, options?: WatchOptions): Result;
+  /**
+   * What a test double has to be: an async generator will do. Calls always get the first signature. That one is generic
+   * so that a double need not match its result: TypeScript ignores type parameters when it compares overloads. This
+   * one has the same type parameter, or the parameters of a double would not be inferred.
+   */
+  watch<_Result extends Watch = Watch>(
+    watched: Watched,
+    options?: WatchOptions,
+  ): AsyncGenerator<Change, void, void> & Partial<Pick<Watch, "started">>;
   watch(watched: Watched, options: WatchOptions = {}): Watch {
     return watch(this.#link, watched, options);
   }

@@ -60,6 +60,11 @@ const lives: Readonly<Record<string, string>> = {
   ...{ ex: toLife, px: toLife, ttlseconds: toLife, leaseid: "say lease" },
 };
 
+const resultBesideCondition = {
+  fields: ["key", "value", "revision", "createRevision", "modRevision", "version", "lease", "deleted"],
+  beside: "condition",
+};
+
 const inTransaction = "putAll takes no conditions and no time to live; txn does, with a put for each key";
 const wholeRange = "all keys of the range are deleted; a transaction can have conditions";
 const writeNames: OptionNames = { known: write, guarding: ["idempotencyKey"] };
@@ -70,6 +75,7 @@ const putNames: OptionNames = {
   ],
   guarding: ["condition", "ttl", "ttlMs", "lease", "idempotencyKey"],
   refused: { ...conditions, ...lives },
+  spread: resultBesideCondition,
 };
 /** Of a put in a transaction. What an item of a listing has besides may stay, so that one can be handed on. */
 export const putOperationNames: OptionNames = {
@@ -81,6 +87,7 @@ const deleteNames: OptionNames = {
   known: [...write, ...namesOf<Omit<DeleteOptions, keyof WriteOptions>>({ condition: true })],
   guarding: ["condition", "idempotencyKey"],
   refused: conditions,
+  spread: resultBesideCondition,
 };
 
 function refusedAs(why: string, names: readonly string[]): Readonly<Record<string, string>> {
@@ -116,6 +123,7 @@ const watchNames: OptionNames = {
   }),
   guarding: ["since"],
   refused: { revision: toSince, startrevision: toSince, from: toSince, after: toSince, lasteventid: toSince },
+  spread: { fields: ["revision", "items", "cursor"], beside: "since" },
 };
 
 export function checkCallOptions(what: string, options: unknown): void {
@@ -230,7 +238,8 @@ export function checkQueueOptions(what: "lock" | "elect", options: ElectionOptio
   if (options.value !== undefined && options.value !== null) checkBytes("value", options.value);
 }
 
+/** A negative time is accepted as 0: it is what remains of a deadline that has passed. */
 function checkSpan(name: string, ms: unknown): void {
-  if (ms === undefined || ms === null || (typeof ms === "number" && ms >= 0)) return;
+  if (ms === undefined || ms === null || (typeof ms === "number" && !Number.isNaN(ms))) return;
   throw refusal(`${name} is ${shown(ms)}, and takes milliseconds from 0`);
 }

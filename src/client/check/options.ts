@@ -14,6 +14,8 @@ export interface OptionNames {
   readonly guarding?: readonly string[];
   /** Names that others use for what guards data, and how it is written here. In lower case. */
   readonly refused?: Readonly<Record<string, string>>;
+  /** Fields of a result that was spread into the options. They are ignored if the option `beside` is given. */
+  readonly spread?: { readonly fields: readonly string[]; readonly beside: string };
 }
 
 /** The names of an interface: the compiler refuses a table that lacks one or has one too many. */
@@ -30,8 +32,10 @@ export function checkOptions(what: string, options: unknown, names: OptionNames)
       return warnOnce(`the options of ${what} are a number, and have to be an object`);
     throw refusal(`the options of ${what} are ${shown(options)}, and have to be an object`);
   }
+  const { spread } = names;
+  const ignored = spread !== undefined && Reflect.get(options, spread.beside) !== undefined ? spread.fields : [];
   for (const [name, value] of Object.entries(options)) {
-    if (value !== undefined && !names.known.includes(name)) onUnknown(what, name, names);
+    if (value !== undefined && !names.known.includes(name) && !ignored.includes(name)) onUnknown(what, name, names);
   }
   checkSignal(options);
 }

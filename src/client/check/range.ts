@@ -25,7 +25,8 @@ export function checkRange(what: string, range: unknown, { deletes, beside = [] 
   for (const name of given) checkBytes(name, fields[name]);
   checkUnknown(what, fields, { deletes, beside });
   if (given.length === 0) {
-    // An empty object has always been the whole store; one whose fields are undefined is a mistake.
+    if (!deletes && isUnbounded(fields, beside)) return;
+    // An empty object has always been the whole store; an undefined prefix is a mistake.
     if (deletes || Object.keys(fields).length > 0) throw refusal(`the range ${shown(range)} names no keys; ${allKeys}`);
     return warnOnce(`${what}({}) reads the whole store; say so with { prefix: "" }`);
   }
@@ -33,6 +34,12 @@ export function checkRange(what: string, range: unknown, { deletes, beside = [] 
   const { start, end } = fields as Readonly<Record<string, KeyLike | undefined>>;
   if (start !== undefined && end !== undefined && isBefore(bytesOf(end), bytesOf(start)))
     throw refusal("the end of the range lies before its start");
+}
+
+/** Whether it is a range by `start` and `end` with both left open. `fields` has no defined bound. */
+function isUnbounded(fields: Readonly<Record<string, unknown>>, beside: readonly string[]): boolean {
+  const bounds = Object.keys(fields).filter((name) => !beside.includes(name));
+  return bounds.length > 0 && bounds.every((name) => name === "start" || name === "end");
 }
 
 /** A key, or a range. */
