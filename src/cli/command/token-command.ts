@@ -5,7 +5,8 @@
 
 import type { TokenInfo, TokenRights } from "../../client/tokens.ts";
 import { readLocalDoor } from "../../cluster/local-access.ts";
-import { outputOf, withClient } from "./open-client.ts";
+import { outputOf, tell, withClient } from "./open-client.ts";
+import { prefixWarning } from "./prefix-warning.ts";
 import { printDone, printRows } from "./print.ts";
 import { type Flags, UsageError } from "./resolve.ts";
 import type { TokenCommandName } from "./token-program.ts";
@@ -47,6 +48,8 @@ function rightsOf(flags: Flags): TokenRights {
   const [observe, admin, ttl] = [flags["observe"] === true, flags["admin"] === true, flags["ttl"]];
   if (read.length + write.length === 0 && !observe && !admin)
     throw new UsageError("say what the token may do: --read, --write, --observe or --admin");
+  for (const prefix of read) tell(prefixWarning("--read", prefix));
+  for (const prefix of write) tell(prefixWarning("--write", prefix));
   return { read, write, observe, admin, ...(typeof ttl === "string" ? { ttl } : {}) };
 }
 

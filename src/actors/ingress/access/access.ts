@@ -12,6 +12,7 @@ import type { Backend } from "../backend.ts";
 import type { Exchange } from "../http/exchange.ts";
 import type { HttpOptions } from "../http/options.ts";
 import { Credential } from "./credential.ts";
+import { forbiddenDetail } from "./forbidden.ts";
 import { OpenAnswers } from "./open-answers.ts";
 import { type Grant, TokenTable } from "./token-table.ts";
 
@@ -189,19 +190,6 @@ const noTokens =
   "then start with --tokens required";
 const noAdmin =
   "no valid token may make others: run balsa token create NAME --admin --data DIRECTORY with this node's directory";
-
-const everything = [new Uint8Array(0)];
-
-/** Which right is missing, so that its owner knows what to ask for. */
-function forbiddenDetail({ name, token }: Grant, asked: Asked): string {
-  const { rights } = token;
-  const who = `the token ${JSON.stringify(name)}`;
-  if (asked.kind === "admin") return `${who} is not an admin's, which this needs`;
-  if (asked.kind === "observe") return `${who} has no right to observe`;
-  if (isAllowed(asked, { ...rights, read: everything })) return `${who} has no right to read all of this`;
-  if (isAllowed(asked, { ...rights, write: everything })) return `${who} has no right to write all of this`;
-  return `${who} has no right to read and write all of this`;
-}
 
 function revokedCertificate(node: string): BalsaError {
   const detail = `${node} was removed from this cluster: its certificate grants nothing until an admin runs balsa member add ${node}`;

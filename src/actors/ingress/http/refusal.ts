@@ -61,7 +61,7 @@ export function compactedDetail(compactedRevision: number): string {
 }
 
 const leaseForbiddenDetail =
-  "the lease holds keys that the token may not write, or was created by a token with other write prefixes";
+  "the token lacks write permission for a key that the lease holds, or the lease was created by a token with other write prefixes";
 
 const settingsFullDetail = "the cluster holds as many tokens or cache groups, or bytes of them, as it can";
 

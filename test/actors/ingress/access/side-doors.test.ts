@@ -47,11 +47,11 @@ describe("side doors", () => {
       send(writer, "GET", "/token"),
     ]);
     expect(details.map((reply) => problemOf(reply).detail)).to.deep.equal([
-      'the token "writer" has no right to read all of this',
-      'the token "writer" has no right to write all of this',
-      'the token "writer" has no right to read and write all of this',
-      'the token "writer" has no right to observe',
-      'the token "writer" is not an admin\'s, which this needs',
+      'the token "writer" lacks read permission for the key "a/1"',
+      'the token "writer" lacks write permission for the key "b/1"',
+      'the token "writer" lacks write permission for the key "b/1"',
+      'the token "writer" lacks the observe permission',
+      'the token "writer" lacks the admin permission',
     ]);
   });
 
