@@ -75,7 +75,8 @@ async function readAgain(agent: SecureAgent, tls: TlsOptions): Promise<void> {
 async function readContext(tls: TlsOptions): Promise<SecureContext> {
   const { createSecureContext } = await import("node:tls");
   const [ca, cert, key] = await Promise.all([tls.ca, tls.cert, tls.key].map(pemOf));
-  return createSecureContext({ ca, cert, key });
+  // An intermediate CA is trusted without its root. Without `ca`, the default trust store stays as it is.
+  return createSecureContext({ ca, cert, key, allowPartialTrustChain: ca !== undefined });
 }
 
 async function pemOf(source: string | Uint8Array | undefined): Promise<string | undefined> {

@@ -33,7 +33,7 @@ export class NodeCredentials {
       if (files === undefined || files.mode === "off") continue;
       const judge: Judge = (shown) =>
         port === "peer" ? peerFaultOf(options.id, shown) : clientFaultOf(options, shown);
-      const found = await KeptCredentials.read(files, say, judge);
+      const found = await KeptCredentials.read(files, say, judge, port === "peer" ? ["server", "client"] : ["server"]);
       const fault = port === "peer" ? ownCertificateFault(options.id, found.newest.cert) : undefined;
       if (fault !== undefined) throw new StartError(fault);
       const doubt = judge(found.newest);

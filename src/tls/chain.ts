@@ -33,6 +33,11 @@ export function endMsOf(leaf: X509Certificate, others: readonly X509Certificate[
   return Math.min(...pathFrom(leaf, others).map(validToMs));
 }
 
+/** The last certificate on the way from `leaf` to its root; `leaf` itself if its issuer is not among the others. */
+export function topOf(leaf: X509Certificate, others: readonly X509Certificate[]): X509Certificate {
+  return pathFrom(leaf, others).at(-1) ?? leaf;
+}
+
 export function validToMs(certificate: X509Certificate): number {
   return Date.parse(certificate.validTo);
 }

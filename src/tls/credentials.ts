@@ -9,9 +9,10 @@ import { isIP } from "node:net";
 import { createSecureContext } from "node:tls";
 import { StartError } from "../errors/balsa-error.ts";
 import { isError, messageOf } from "../errors/caught.ts";
-import { endMsOf, inOrder } from "./chain.ts";
+import { endMsOf, inOrder, topOf } from "./chain.ts";
 import { type PemContents, readPem } from "./pem.ts";
 import { nameOf, type PemSource, pathOf, readSource } from "./source.ts";
+import { type TlsRole, trialFaultOf } from "./trial-handshake.ts";
 
 /** Paths, or what such files hold. */
 export interface CredentialFiles {
@@ -35,12 +36,12 @@ export interface InspectedCredentials {
   /** From when to when others accept the certificate, in milliseconds since 1970. */
   readonly startMs: number;
   readonly endMs: number;
+  /** Why the certificate cannot work, whatever the date and the trusted CAs are. It is also among the warnings. */
+  readonly fault: string | undefined;
   /** Sentences. */
   readonly warnings: readonly string[];
 }
 
-/** The extended key usage of servers. */
-const serverUsage = "1.3.6.1.5.5.7.3.1";
 const readableByOthers = 0o004;
 
 /**
@@ -50,11 +51,14 @@ const readableByOthers = 0o004;
  * takes up a new one while it runs.
  */
 export async function readCredentials(files: CredentialFiles): Promise<Credentials> {
-  return (await inspectCredentials(files)).credentials;
+  return (await inspectCredentials(files, [])).credentials;
 }
 
-/** As `readCredentials`. */
-export async function inspectCredentials(files: CredentialFiles): Promise<InspectedCredentials> {
+/** As `readCredentials`, and tries the certificate in each of the roles. */
+export async function inspectCredentials(
+  files: CredentialFiles,
+  roles: readonly TlsRole[] = ["server"],
+): Promise<InspectedCredentials> {
   const certFile = await readSource(files.cert, "certificate");
   const keyFile = files.key === files.cert ? certFile : await readSource(files.key, "key");
   const key = keyIn(keyFile, files);
@@ -70,8 +74,10 @@ export async function inspectCredentials(files: CredentialFiles): Promise<Inspec
   const startMs = Date.parse(leaf.validFrom);
   const endMs = endMsOf(leaf, [...others, ...authorities]);
   const name = nameOf(files.cert, "certificate");
-  const warnings = [...(await exposureOf(files.key)), ...purposeOf(leaf, name), ...validityOf(startMs, endMs, name)];
-  return { credentials, startMs, endMs, warnings };
+  const failure = await trialFaultOf({ ...credentials, ca: String(topOf(leaf, others)) }, roles);
+  const faults = failure === undefined ? [] : [`${name}: ${failure}`];
+  const warnings = [...(await exposureOf(files.key)), ...faults, ...validityOf(startMs, endMs, name)];
+  return { credentials, startMs, endMs, fault: faults[0], warnings };
 }
 
 /** The DNS names of the certificate, in lower case. A wildcard is none: it holds for names that nobody has thought of. */
@@ -146,14 +152,6 @@ async function exposureOf(source: PemSource): Promise<readonly string[]> {
   return (mode & readableByOthers) === 0
     ? []
     : [`${path}: every user of this machine can read this private key; restrict it: chmod 600 ${path}`];
-}
-
-/** `keyUsage` has the extended key usages; a certificate without any is for everything. */
-function purposeOf({ keyUsage }: X509Certificate, name: string): readonly string[] {
-  // Node.js gives undefined for none, whatever its types say.
-  const usages: readonly string[] | undefined = keyUsage;
-  if (usages === undefined || usages.includes(serverUsage)) return [];
-  return [`${name}: this certificate is one for clients, and others refuse it from a node; make one for this node`];
 }
 
 function validityOf(startMs: number, endMs: number, name: string): readonly string[] {

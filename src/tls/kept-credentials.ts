@@ -13,6 +13,7 @@ import {
   inspectCredentials,
 } from "./credentials.ts";
 import { nameOf, pathOf } from "./source.ts";
+import type { TlsRole } from "./trial-handshake.ts";
 
 export type Say = (level: "info" | "warn" | "error", message: string) => void;
 
@@ -34,6 +35,7 @@ export class KeptCredentials {
   readonly #files: CredentialFiles;
   readonly #say: Say;
   readonly #judge: Judge;
+  readonly #roles: readonly TlsRole[];
   #newest: InspectedCredentials;
   /** Of the files when they were last read. */
   #marks: string;
@@ -42,10 +44,18 @@ export class KeptCredentials {
   #noticeMs: number;
   #timer: NodeJS.Timeout | undefined;
 
-  private constructor(files: CredentialFiles, say: Say, judge: Judge, marks: string, newest: InspectedCredentials) {
+  private constructor(
+    files: CredentialFiles,
+    say: Say,
+    judge: Judge,
+    roles: readonly TlsRole[],
+    marks: string,
+    newest: InspectedCredentials,
+  ) {
     this.#files = files;
     this.#say = say;
     this.#judge = judge;
+    this.#roles = roles;
     this.#marks = marks;
     this.#newest = newest;
     this.#noticeMs = firstNoticeMs(newest);
@@ -53,9 +63,14 @@ export class KeptCredentials {
   }
 
   /** Throws a StartError that names the file and the cause. */
-  static async read(files: CredentialFiles, say: Say, judge: Judge = () => undefined): Promise<KeptCredentials> {
+  static async read(
+    files: CredentialFiles,
+    say: Say,
+    judge: Judge = () => undefined,
+    roles: readonly TlsRole[] = ["server"],
+  ): Promise<KeptCredentials> {
     const marks = await marksOf(files);
-    return new KeptCredentials(files, say, judge, marks, await inspectCredentials(files));
+    return new KeptCredentials(files, say, judge, roles, marks, await inspectCredentials(files, roles));
   }
 
   get newest(): Credentials {
@@ -89,11 +104,13 @@ export class KeptCredentials {
     this.#marks = marks;
     const name = nameOf(this.#files.cert, "certificate");
     try {
-      const found = await inspectCredentials(this.#files);
+      const found = await inspectCredentials(this.#files, this.#roles);
       const isInUse = this.#newest.endMs > nowMs;
       if (isInUse && found.endMs <= nowMs) throw new Error(found.warnings.join("; "));
+      const works = isInUse && this.#newest.fault === undefined;
+      if (works && found.fault !== undefined) throw new Error(found.fault);
       const objection = this.#judge(found.credentials);
-      if (isInUse && objection !== undefined && this.#judge(this.newest) === undefined) throw new Error(objection);
+      if (works && objection !== undefined && this.#judge(this.newest) === undefined) throw new Error(objection);
       if (this.#fault?.isTold === true) this.#say("info", `${name}: the files are in order again`);
       this.#fault = null;
       if (isSame(found.credentials, this.newest)) return false;

@@ -63,7 +63,7 @@ function agentOf(http: PortTls, peer: PortTls, options: AgentOptions): Agent {
     minVersion: "TLSv1.2",
     ...(own === null ? {} : { cert: own.cert, key: own.key }),
     // Without any, Node.js takes those of the web, and of NODE_EXTRA_CA_CERTS.
-    ...(known.length === 0 ? {} : { ca: [...known, ...rootCertificates] }),
+    ...(known.length === 0 ? {} : { ca: [...known, ...rootCertificates], allowPartialTrustChain: true }),
   });
   return new Agent({
     ...options,

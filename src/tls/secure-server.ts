@@ -4,7 +4,8 @@
  */
 
 import type { Socket } from "node:net";
-import { createServer, type Server, type TLSSocket, type TlsOptions } from "node:tls";
+import type { Server, TLSSocket, TlsOptions } from "node:tls";
+import { createTrustingServer, setTrustingContext } from "./trust.ts";
 
 /** Many clients say no more when they refuse a certificate. */
 const closedWords = "the connection was closed; does the other end trust the authority of this node's certificate?";
@@ -18,7 +19,7 @@ export class SecureServer {
 
   /** `onFailed` hears of a handshake that fails; its connection closes by itself. */
   constructor(options: TlsOptions, onFailed: (error: Error, address: string) => void) {
-    this.#server = createServer(options);
+    this.#server = createTrustingServer(options);
     this.#server.on("secureConnection", (socket) => {
       const take = this.#waiting.get(endOf(socket));
       if (take === undefined)
@@ -34,7 +35,7 @@ export class SecureServer {
 
   /** Of the handshakes from now on. */
   setOptions(options: TlsOptions): void {
-    this.#server.setSecureContext(options);
+    setTrustingContext(this.#server, options);
   }
 
   /**

@@ -97,6 +97,7 @@ function optionsOf({ cert, key, ca = "" }: Credentials): TlsOptions {
     cert,
     key,
     ca: ca === "" ? [] : ca,
+    allowPartialTrustChain: true,
     minVersion: "TLSv1.2",
     secureOptions: constants.SSL_OP_NO_RENEGOTIATION | constants.SSL_OP_NO_TICKET,
     // `refusalOf` judges, and both ends hear why.
