@@ -24,7 +24,7 @@ const layers: Readonly<Record<string, Layer>> = {
   codec: { code: ["address", "errors", "kv"], types: ["raft"] },
   backup: { code: ["errors", "kv", "codec"], types: [] },
   storage: { code: ["raft", "kv", "errors", "codec", "backup", "termination"], types: [] },
-  tls: { code: ["address", "errors"], types: [] },
+  tls: { code: ["address", "errors", "json"], types: [] },
   transport: { code: ["address", "errors", "codec", "tls"], types: ["raft"] },
   actor: { code: ["errors", "codec", "termination"], types: ["tls"] },
   "actors/protocol": { code: ["errors"], types: ["raft", "kv", "tls"] },

@@ -46,6 +46,11 @@ const callsMax = 128;
 const pauseMsMin = 50;
 const pauseMsMax = 1_000;
 
+interface AuthorizedCall extends Call {
+  /** Headers that replace the client's own credentials. */
+  readonly credentials?: Readonly<Record<string, string>>;
+}
+
 type Send<A> = (transport: Transport, asked: Exchange) => Promise<A>;
 
 export class Caller {
@@ -92,7 +97,8 @@ export class Caller {
   /** Asks this endpoint, and no other. */
   async callAt(endpoint: URL, call: Call): Promise<Answer> {
     const timeoutMs = checkedTimeout(call.timeoutMs ?? this.#timeoutMs);
-    return await this.#attempt(endpoint, call, { shareMs: timeoutMs, leftMs: timeoutMs }, exchange);
+    const current = this.#transport.tokenSource === undefined ? call : await this.#withCurrentToken(call);
+    return await this.#attempt(endpoint, current, { shareMs: timeoutMs, leftMs: timeoutMs }, exchange);
   }
 
   get closed(): boolean {
@@ -109,8 +115,9 @@ export class Caller {
     return performance.now() + checkedTimeout(timeoutMs);
   }
 
-  async #run<A extends Answer | OpenAnswer>(call: Call, deadline: number, send: Send<A>): Promise<A> {
-    if (call.follows !== undefined) await this.#follow(call.follows, call);
+  async #run<A extends Answer | OpenAnswer>(given: Call, deadline: number, send: Send<A>): Promise<A> {
+    if (given.follows !== undefined) await this.#follow(given.follows, given);
+    const call = this.#transport.tokenSource === undefined ? given : await this.#withCurrentToken(given);
     const { names } = call;
     if (names === undefined) return await this.#repeat(call, deadline, send);
     const repetition = names.take();
@@ -119,6 +126,11 @@ export class Caller {
     } finally {
       names.settle(repetition);
     }
+  }
+
+  /** All attempts of a call send the same token: the cluster recognizes a repeated write only from the token that sent it. */
+  async #withCurrentToken(call: Call): Promise<AuthorizedCall> {
+    return { ...call, credentials: { authorization: `Bearer ${await this.#transport.tokenSource?.read()}` } };
   }
 
   async #repeat<A extends Answer | OpenAnswer>(call: Call, deadline: number, send: Send<A>): Promise<A> {
@@ -204,10 +216,10 @@ export class Caller {
     }
   }
 
-  async #ask<A>(endpoint: URL, call: Call, { shareMs, leftMs }: Times, send: Send<A>): Promise<A> {
+  async #ask<A>(endpoint: URL, call: AuthorizedCall, { shareMs, leftMs }: Times, send: Send<A>): Promise<A> {
     const { method, path, headers, body, repetition, signal, background } = call;
     signal?.throwIfAborted();
-    const credentials = this.#endpoints.knows(endpoint) ? this.#credentials : {};
+    const credentials = this.#endpoints.knows(endpoint) ? (call.credentials ?? this.#credentials) : {};
     const expected = expectationFields(call, this.clusters.current);
     const asked: Exchange = {
       method,

@@ -32,6 +32,8 @@ export interface TransportAnswer {
 export interface Transport {
   /** Of the endpoints that it can reach, as URLs have them: `http:`, `https:`. */
   readonly protocols: readonly string[];
+  /** Replaces the client's `token`. Commands set it for a token file. */
+  tokenSource?: { read(): Promise<string> } | undefined;
   /**
    * Resolves with the head of the answer. Rejects with a TransportError; with a BalsaError `BAD_REQUEST` for what it
    * cannot send.

@@ -9,6 +9,7 @@ import { Agent } from "node:https";
 import { tlsFailureOf } from "../client/tls-failure.ts";
 import { isError } from "../errors/caught.ts";
 import { isPlainAnswer, NodeAgents } from "../tls/node-agents.ts";
+import { TokenFile } from "../tls/token-file.ts";
 import { exchangeJson, type JsonAnswer, type Method } from "./http-exchange.ts";
 import type { NodeCredentials } from "./node-credentials.ts";
 
@@ -42,14 +43,16 @@ export function adviceOn(status: number): string {
 export class NodeCalls {
   readonly #credentials: Pick<NodeCredentials, "of">;
   readonly #token: string | undefined;
+  readonly #tokenFile: TokenFile | undefined;
   readonly #agents: NodeAgents;
   #own: { readonly place: NodePlace; readonly token: string | undefined } | null = null;
 
-  /** `token`: for other nodes. */
-  constructor(credentials: Pick<NodeCredentials, "of">, token?: string) {
+  /** `token`: for other nodes. `tokenPath`: its file, which is read again for each call. */
+  constructor(credentials: Pick<NodeCredentials, "of">, token?: string, tokenPath?: string) {
     this.#credentials = credentials;
     this.#agents = new NodeAgents((port) => credentials.of(port));
     this.#token = token;
+    this.#tokenFile = TokenFile.of(tokenPath, token);
   }
 
   /** This node itself is asked there, with a token that is for nobody else. */
@@ -89,7 +92,7 @@ export class NodeCalls {
     const answer = await exchangeJson(method, `${url}${path}`, body, {
       timeoutMs,
       ...(signal === undefined ? {} : { signal }),
-      token: isOwn ? this.#own?.token : this.#token,
+      token: isOwn ? this.#own?.token : ((await this.#tokenFile?.read()) ?? this.#token),
       ...(url.startsWith("https:") ? { agent: isOwn ? ownAgent : this.#agents.agent } : {}),
     });
     return { ...answer, url };

@@ -48,6 +48,7 @@ export function httpOptionsOf(config: IngressConfig): HttpOptions {
     tokens: config.tokens,
     localTokenHash: config.localTokenHash,
     nodeToken: config.nodeToken,
+    nodeTokenFile: config.nodeTokenFile,
     hasProgram: config.hasProgram,
   };
 }

@@ -111,6 +111,8 @@ export interface IngressConfig {
   readonly hasProgram: boolean;
   /** The token with which this node's caches authenticate to other members. */
   readonly nodeToken?: string;
+  /** The file that `nodeToken` is from. It is read again when a member rejects the token. */
+  readonly nodeTokenFile?: string | undefined;
   /** To owners of cached keys and to origins. */
   readonly cacheConnectionsMax: number;
   /** A node whose state is older than this has lost touch with its leader, and may have missed a revocation. */

@@ -8,7 +8,7 @@ import type { TlsOptions } from "../../client/tls-options.ts";
 import { StartError } from "../../errors/balsa-error.ts";
 import { messageOf } from "../../errors/caught.ts";
 import { fileErrorReason, shownPath } from "../../errors/secret.ts";
-import { decodeJsonText } from "../../json/text.ts";
+import { isToken, tokenTextIn } from "../../tls/token-file.ts";
 import { type Flags, type Settings, UsageError } from "./resolve.ts";
 import { tokenVariable } from "./variables.ts";
 
@@ -20,9 +20,12 @@ export async function tlsOf(settings: Settings): Promise<TlsOptions | undefined>
   if (ca === undefined && cert === undefined) return undefined;
   const trusted = ca === undefined ? {} : { ca: await authoritiesIn(ca) };
   if (cert === undefined) return trusted;
-  const { readCredentials } = await import("../../tls/credentials.ts");
+  const { inspectCredentials } = await import("../../tls/credentials.ts");
   try {
-    return { ...trusted, ...(await readCredentials({ cert, key: key ?? cert })) };
+    const { credentials, fault } = await inspectCredentials({ cert, key: key ?? cert }, ["client"]);
+    // Only a warning: nodes serve a client without a valid certificate, too.
+    if (fault !== undefined) process.stderr.write(`balsa: ${fault}\n`);
+    return { ...trusted, ...credentials };
   } catch (cause) {
     throw cause instanceof StartError ? new UsageError(cause.message) : cause;
   }
@@ -36,26 +39,19 @@ async function authoritiesIn(path: string): Promise<string> {
 }
 
 /** The flag first, then the variable with the token itself, then the file that a variable or the config file names. */
-export function tokenOf(flags: Flags, settings: Settings): string | undefined {
+export function tokenOf(flags: Flags, settings: Settings): { readonly token?: string; readonly path?: string } {
   const typed = process.env[tokenVariable]?.trim() ?? "";
-  if (flags["tokenFile"] === undefined && typed !== "") return checked(typed, tokenVariable);
+  if (flags["tokenFile"] === undefined && typed !== "") return { token: checked(typed, tokenVariable) };
   const path = settings.text("token-file");
-  return path === undefined
-    ? undefined
-    : checked(readFrom("--token-file", path, textIn).trim(), `--token-file: ${path}`);
+  if (path === undefined) return {};
+  return { token: checked(readFrom("--token-file", path, tokenTextIn), `--token-file: ${path}`), path };
 }
 
 /** Never shows what is there: it may be a secret, or a part of one. */
 function checked(text: string, where: string): string {
   if (text === "") throw new UsageError(`${where} is empty`);
-  if (/^[\x21-\x7e]+$/.test(text)) return text;
+  if (isToken(text)) return text;
   throw new UsageError(`${where} holds more than a token: only what balsa token create prints belongs there`);
-}
-
-function textIn(bytes: Buffer): string {
-  const decoded = decodeJsonText(bytes);
-  if (decoded.kind === "fault") throw new Error("it holds no text");
-  return decoded.text;
 }
 
 function readFrom<T>(flag: string, path: string, read: (bytes: Buffer) => T): T {

@@ -7,12 +7,15 @@ import { constants } from "node:os";
 import { BalsaClient } from "../../client/balsa-client.ts";
 import { timeoutMsMax } from "../../client/caller.ts";
 import { withoutCall } from "../../client/check/refusal.ts";
+import { NodeTransport } from "../../client/node-transport.ts";
 import type { ReadLevel } from "../../client/range.ts";
+import type { Transport } from "../../client/transport.ts";
 import type { LocalDoor } from "../../cluster/local-access.ts";
 import { makeOwnClient } from "../../cluster/own-client.ts";
 import { BalsaError } from "../../errors/balsa-error.ts";
 import { withProgress } from "../../launch/progress.ts";
 import { onStopSignal } from "../../launch/stop-signal.ts";
+import { TokenFile } from "../../tls/token-file.ts";
 import { adviceOn } from "./advice.ts";
 import { tlsOf, tokenOf } from "./client-access.ts";
 import { readSettings } from "./config-file.ts";
@@ -81,9 +84,11 @@ export async function openClient(flags: Flags, roundsMax = 2, door?: LocalDoor):
   }
   if (door !== undefined) return makeOwnClient({ endpoints: [door.url], token: door.token, timeoutMs, roundsMax });
   const tls = await tlsOf(settings);
-  const token = tokenOf(flags, settings);
+  const { token, path } = tokenOf(flags, settings);
+  const transport: Transport = new NodeTransport({}, tls);
+  transport.tokenSource = TokenFile.of(path, token);
   try {
-    return new BalsaClient({ endpoints, tls, token, timeoutMs, roundsMax });
+    return new BalsaClient({ endpoints, tls, token, timeoutMs, roundsMax }, transport);
   } catch (cause) {
     throw cause instanceof RangeError ? new UsageError(cause.message) : cause;
   }

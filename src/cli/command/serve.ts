@@ -34,7 +34,7 @@ const threadsAtOnceMsMax = 2_000;
 export async function serve(flags: Flags): Promise<never> {
   const settings = readSettings(serveSettings, flags);
   const printer = new LogPrinter(logStyleOf(settings), (text) => process.stderr.write(text));
-  const nodeToken = tokenOf(flags, settings);
+  const { token: nodeToken } = tokenOf(flags, settings);
   const options = { ...nodeOptionsOf(settings, printer.print), ...(nodeToken === undefined ? {} : { nodeToken }) };
   let started: BalsaNode | null = null;
   const nodeFields = (): LogLine["fields"] => (started === null ? {} : standingFields(started.standing));

@@ -3,10 +3,11 @@
  * The credentials with which a cache authenticates to the caches of other members.
  */
 
+import { TokenFile } from "../../../tls/token-file.ts";
 import type { HttpOptions } from "../http/options.ts";
 import type { HttpAnswer } from "./http-call.ts";
 
-export interface PeerCredentialOptions extends Pick<HttpOptions, "tokens" | "nodeToken"> {
+export interface PeerCredentialOptions extends Pick<HttpOptions, "tokens" | "nodeToken" | "nodeTokenFile"> {
   readonly warn: (message: string) => void;
 }
 
@@ -19,16 +20,24 @@ export function isRejected({ status }: HttpAnswer): boolean {
 
 export class PeerCredentials {
   readonly #warn: (message: string) => void;
-  /** This node's own `Authorization` values. Without the header, a member goes by the certificate, or needs nothing. */
-  readonly #own: readonly (string | undefined)[];
+  readonly #isTokenFirst: boolean;
+  readonly #tokenFile: TokenFile | undefined;
+  #token: string | undefined;
   /** Ids of the members that rejected the last request. Each is logged once. */
   readonly #rejecting = new Set<string>();
 
-  constructor({ tokens, nodeToken, warn }: PeerCredentialOptions) {
+  constructor({ tokens, nodeToken, nodeTokenFile, warn }: PeerCredentialOptions) {
     this.#warn = warn;
-    const bearer = nodeToken === undefined ? [] : [`Bearer ${nodeToken}`];
+    this.#token = nodeToken;
+    this.#tokenFile = TokenFile.of(nodeTokenFile, nodeToken);
     // Members usually have the same mode, so the first value usually works.
-    this.#own = tokens === "required" ? [...bearer, undefined] : [undefined, ...bearer];
+    this.#isTokenFirst = tokens === "required";
+  }
+
+  /** This node's own `Authorization` values. Without the header, a member goes by the certificate, or needs nothing. */
+  get #own(): readonly (string | undefined)[] {
+    const bearer = this.#token === undefined ? [] : [`Bearer ${this.#token}`];
+    return this.#isTokenFirst ? [...bearer, undefined] : [undefined, ...bearer];
   }
 
   /**
@@ -40,9 +49,14 @@ export class PeerCredentials {
     callerAuthorization: string | undefined,
     request: (authorization: string | undefined) => Promise<HttpAnswer>,
   ): Promise<HttpAnswer> {
+    const sentToken = this.#token;
     const [first, ...others] = callerAuthorization === undefined ? this.#own : [callerAuthorization, ...this.#own];
     let response = await request(first);
     for (const authorization of others) if (isRejected(response)) response = await request(authorization);
+    if (isRejected(response) && this.#tokenFile !== undefined) {
+      this.#token = await this.#tokenFile.read();
+      if (this.#token !== sentToken) response = await request(`Bearer ${this.#token}`);
+    }
     if (!isRejected(response)) this.#rejecting.delete(memberId);
     else if (!this.#rejecting.has(memberId)) {
       this.#rejecting.add(memberId);

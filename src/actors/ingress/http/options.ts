@@ -18,6 +18,7 @@ export interface HttpOptions extends GuardOptions {
   readonly programCaches: readonly ProgramCache[];
   readonly localTokenHash: Uint8Array;
   readonly nodeToken?: string | undefined;
+  readonly nodeTokenFile?: string | undefined;
   readonly stateAgeMsMax: number;
   readonly hasProgram: boolean;
   readonly cacheConnectionsMax: number;

@@ -1,3 +1,6 @@
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { problemOf } from "../support/client.ts";
@@ -17,9 +20,9 @@ describe("http: a cache whose peers require tokens", () => {
   afterEach(() => cluster.close());
 
   /** Starts n1, and a member n2 that accepts only the token `node`. */
-  async function start(nodeToken: string | undefined): Promise<CacheNode> {
+  async function start(nodeToken: string | undefined, nodeTokenFile?: string): Promise<CacheNode> {
     const { url } = await cluster.addOrigin((_, response) => response.end("from the source"));
-    const node = await cluster.addNode({ cacheOrigins: [url], nodeToken });
+    const node = await cluster.addNode({ cacheOrigins: [url], nodeToken, nodeTokenFile });
     Object.assign(node.backend, { warn: (message: string) => warnings.push(message) });
     cluster.documents.put("g", { source: { origin: { url } } });
     await cluster.addPlayed("n2", ({ method, headers }, response) => {
@@ -36,6 +39,18 @@ describe("http: a cache whose peers require tokens", () => {
     expect(await node.text(`g/${cluster.keyOf("n2")}`)).to.equal("from the owner");
     expect((await node.forget("g/a")).status).to.equal(204);
     expect(warnings).to.deep.equal([]);
+  });
+
+  it("reads the token file again when its token is rejected", async () => {
+    const directory = await mkdtemp(join(tmpdir(), "balsa-peer-token-"));
+    try {
+      const node = await start("revoked", join(directory, "token"));
+      await writeFile(join(directory, "token"), "node\n");
+      expect(await node.text(`g/${cluster.keyOf("n2")}`)).to.equal("from the owner");
+      expect(warnings).to.deep.equal([]);
+    } finally {
+      await rm(directory, { recursive: true });
+    }
   });
 
   it("falls back to the node's token when the caller's is rejected", async () => {
