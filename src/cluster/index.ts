@@ -19,6 +19,7 @@ export type { ErrorCode, Outcome } from "../errors/codes.ts";
 export type { BackupPlan } from "./backup-plan.ts";
 export type { CacheOptions, LoadCached, ProgramCaches } from "./cache-options.ts";
 export type { Cluster, ClusterOptions } from "./cluster-options.ts";
-export type { BalsaNode, Begin, LogLine, NodeOptions, NodeStanding, StartOptions } from "./options.ts";
+export type { BalsaNode, Begin, LogLine, NodeStanding, StartOptions } from "./options.ts";
+export type { NodeOptions } from "./public-node-options.ts";
 export { startCluster } from "./start-cluster.ts";
 export { startNode } from "./start-node.ts";

@@ -1,0 +1,46 @@
+/**
+ * @module
+ * Programs of both releases build and read a complete `NodeOptions`. The compiler checks most of this file.
+ */
+
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { checkNodeOptions } from "../../src/cluster/check-options.ts";
+import type { NodeOptions } from "../../src/cluster/index.ts";
+import { completeOptions } from "../../src/cluster/start-options.ts";
+
+const common = {
+  id: "n1",
+  http: "127.0.0.1:0",
+  raft: "127.0.0.1:0",
+  data: "unused",
+  begin: { kind: "bootstrap" },
+  insecure: false,
+  allowedHosts: [],
+  corsOrigins: [],
+  valueBytesMax: 1_024,
+  tickMs: 100,
+  electionTimeoutTicks: 10,
+  leaseReads: false,
+  historyBytesMax: 1_024,
+  slowRequestMs: 0,
+  log: () => undefined,
+} as const;
+
+describe("the public NodeOptions", () => {
+  it("may omit heal, and gives snapshotLogBytes as a number", async () => {
+    const given: NodeOptions = { ...common, snapshotLogBytes: 65_536 };
+    const read: { readonly bytes: number } = { bytes: given.snapshotLogBytes };
+    checkNodeOptions(given);
+    expect((await completeOptions(given)).options).to.include({ heal: true, snapshotLogBytes: read.bytes });
+  });
+
+  it("may omit snapshotLogBytes, and gives heal as a boolean", async () => {
+    const given: NodeOptions = { ...common, heal: false };
+    const read: { readonly heal: boolean } = { heal: given.heal };
+    checkNodeOptions(given);
+    expect((await completeOptions(given)).options)
+      .to.include(read)
+      .and.not.have.property("snapshotLogBytes");
+  });
+});
