@@ -3,7 +3,7 @@
  * Exclusive use of a data directory, by a node or by a command that needs the node to be stopped.
  */
 
-import { mkdtemp, readdir, realpath, rm, symlink } from "node:fs/promises";
+import { mkdtemp, open, readdir, realpath, rm, symlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { StartError } from "../errors/balsa-error.ts";
@@ -74,11 +74,22 @@ export async function whileAtRest<Result>(directory: string, work: (root: string
 /** Older releases hold only LevelDB's lock: on one of these while they run, repair the directory, or recover it. */
 const lockedByOlderReleases = ["log/in-use", "log", "healing", "recovery/in-use"];
 
+/** On Windows, LevelDB locks its file by opening it without sharing. Links need a privilege there. */
+async function isOpenExclusively(file: string): Promise<boolean> {
+  try {
+    await (await open(file, "r+")).close();
+    return false;
+  } catch (cause) {
+    return errorCode(cause) === "EBUSY";
+  }
+}
+
 /**
  * Tests LevelDB's lock without opening the database, which would write to it: a temporary database is opened whose `LOCK`
  * is a link to the real one. False also if the test is impossible, as on a read-only disk.
  */
 async function isLevelLocked(database: string): Promise<boolean> {
+  if (process.platform === "win32") return await isOpenExclusively(join(database, "LOCK"));
   const Database = loadLevel();
   let probe: string | undefined;
   try {

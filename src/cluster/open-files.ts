@@ -5,7 +5,6 @@
  */
 
 import { readdirSync, readFileSync } from "node:fs";
-import { platform, report } from "node:process";
 import type { NodeOptions } from "./options.ts";
 
 /** What of each kind a node has open at the same time at most. */
@@ -100,6 +99,7 @@ export function describeShortage({ limit }: OpenFiles, bounds: ConnectionBounds)
 
 /** As it is now. `nodes` are to share it. */
 export function readOpenFiles(nodes: number): OpenFiles {
+  const { platform } = process;
   if (platform === "win32") return { limit: Number.POSITIVE_INFINITY, open: 0, nodes };
   return { limit: platform === "linux" ? limitInProc() : limitInReport(), open: readdirSync("/dev/fd").length, nodes };
 }
@@ -112,6 +112,7 @@ function limitInProc(): number {
 
 /** The same as Node.js reports it, on every system but Windows. */
 export function limitInReport(): number {
+  const { report } = process; // Not imported: Deno's node:process lacks this export.
   if (report === undefined) return Number.POSITIVE_INFINITY;
   // It would look up the names of all whom the process is connected to, one after the other.
   const settings: typeof report & { excludeNetwork?: boolean } = report;

@@ -28,6 +28,7 @@ import { chooseBounds } from "./open-files.ts";
 import type { LogLine, NodeOptions, StartOptions } from "./options.ts";
 import { loadLevel } from "./package-files.ts";
 import { RunningNode } from "./running-node.ts";
+import { requireNodeJs } from "./runtime.ts";
 import { completeOptions } from "./start-options.ts";
 import { removeDirectory } from "./temporary-directory.ts";
 import { renewVoteHold } from "./vote-hold.ts";
@@ -52,6 +53,7 @@ export const alone: Place = { cuts: { to: [], from: [] }, nodesHere: 1, words: p
 export async function startNodeIn(place: Place, asked: StartOptions): Promise<RunningNode> {
   const { signal } = asked;
   signal?.throwIfAborted();
+  requireNodeJs();
   refuseInActorThread();
   loadLevel(); // Throws in a bundle, and without a database, before anything is made.
   const { options, temporary } = await completeOptions(asked);

@@ -7,6 +7,7 @@
 
 import { mkdir, open, rename, rm, stat } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
+import { setTimeout } from "node:timers/promises";
 import { StorageError } from "../errors/balsa-error.ts";
 import { isError } from "../errors/caught.ts";
 
@@ -36,7 +37,7 @@ export async function writeSyncedFile(path: string, bytes: Uint8Array): Promise<
 
 /** Renames within one file system; the new name, and that the old one is gone, are durable when it resolves. */
 export async function renameDurably(from: string, to: string): Promise<void> {
-  await orStorageError(`cannot rename ${from} to ${to}`, () => rename(from, to));
+  await orStorageError(`cannot rename ${from} to ${to}`, () => retryWhileBusy(() => rename(from, to)));
   await syncDirectory(dirname(to));
   if (resolve(dirname(from)) !== resolve(dirname(to))) await syncDirectory(dirname(from));
 }
@@ -78,18 +79,16 @@ async function makeLevel(path: string): Promise<boolean> {
 
 /** Removes the file or directory with all below it, when it is there; durable when it resolves. */
 export async function removeDurably(path: string): Promise<void> {
-  await orStorageError(`cannot remove ${path}`, () => rm(path, { recursive: true, force: true }));
+  await orStorageError(`cannot remove ${path}`, () => retryWhileBusy(() => rm(path, { recursive: true, force: true })));
   await syncDirectory(dirname(path));
 }
 
-/** Makes the bytes of an existing file durable. */
-export async function syncFile(path: string): Promise<void> {
-  await syncPath(path);
-}
-
-/** Makes the names in a directory durable: after files in it were made, renamed or removed. */
+/**
+ * Makes the names in a directory durable: after files in it were made, renamed or removed. Does nothing on Windows, where
+ * the sync fails with EPERM.
+ */
 export async function syncDirectory(path: string): Promise<void> {
-  await syncPath(path);
+  if (process.platform !== "win32") await syncPath(path);
 }
 
 /** The system's code of a failed call (`ENOSPC`, `EACCES`), the error's text when it has none. */
@@ -107,6 +106,22 @@ async function syncPath(path: string): Promise<void> {
       await handle.close();
     }
   });
+}
+
+const busyCodes: readonly string[] = ["EPERM", "EACCES", "EBUSY"];
+const busyPausesMs: readonly number[] = [10, 30, 100, 300, 1_000];
+
+/** On Windows, a rename or removal fails while another program, such as a virus scanner, has the file open. */
+async function retryWhileBusy(call: () => Promise<void>): Promise<void> {
+  for (const pauseMs of process.platform === "win32" ? busyPausesMs : []) {
+    try {
+      return await call();
+    } catch (cause) {
+      if (!busyCodes.includes(errorCode(cause))) throw cause;
+    }
+    await setTimeout(pauseMs);
+  }
+  await call();
 }
 
 async function orStorageError<Result>(what: string, call: () => Promise<Result>): Promise<Result> {

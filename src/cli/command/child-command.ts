@@ -28,12 +28,14 @@ export class ChildCommand {
   readonly ended: Promise<number>;
   readonly #child: ChildProcess;
   readonly #onTerminal: boolean = [process.stdin, process.stdout, process.stderr].some(({ isTTY }) => isTTY);
+  /** Windows has no process groups. */
+  readonly #hasGroup: boolean = !this.#onTerminal && process.platform !== "win32";
   #running = true;
 
   constructor([program = "", ...args]: readonly string[], { env, stdin }: ChildOptions) {
     this.#child = spawn(program, args, {
       stdio: [stdin === undefined ? "inherit" : "pipe", "inherit", "inherit"],
-      detached: !this.#onTerminal,
+      detached: this.#hasGroup,
       env: { ...process.env, ...env },
     });
     this.ended = new Promise((resolve) => {
@@ -67,7 +69,7 @@ export class ChildCommand {
       await new Promise((resolve) => {
         setTimeout(resolve, goneEveryMs);
       });
-      gone = this.#onTerminal ? !this.#running : !this.#send(0);
+      gone = this.#hasGroup ? !this.#send(0) : !this.#running;
     }
     if (!gone) this.#send("SIGKILL");
     await this.ended;
@@ -77,7 +79,7 @@ export class ChildCommand {
   #send(signal: NodeJS.Signals | 0): boolean {
     const { pid } = this.#child;
     if (pid === undefined) return false;
-    if (this.#onTerminal) return this.#running && this.#child.kill(signal);
+    if (!this.#hasGroup) return this.#running && this.#child.kill(signal);
     try {
       return process.kill(-pid, signal);
     } catch {
