@@ -3,15 +3,18 @@
  * What a data directory holds, and what is wrong with it, without changing a byte of it: everything is opened on a copy.
  */
 
-import { constants } from "node:fs";
-import { cp, mkdtemp, readFile } from "node:fs/promises";
+import { existsSync } from "node:fs";
+import { mkdtemp, readFile, realpath, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import type { LogOpened } from "../actors/protocol/raft-log.ts";
 import { StartError } from "../errors/balsa-error.ts";
 import { messageOf } from "../errors/caught.ts";
+import { copyPart } from "../storage/copy.ts";
 import { type DataDirectory, type DirectoryIdentity, openDataDirectory } from "../storage/data-directory.ts";
-import { removeDurably } from "../storage/files.ts";
+import { errorCode } from "../storage/files.ts";
 import { findLostIdentity } from "../storage/lost-identity.ts";
+import { nodeParts, requireReadable } from "../storage/readable.ts";
 import { PoolJobs } from "../storage/snapshot/jobs.ts";
 import { SnapshotDirectory } from "../storage/snapshot/snapshot-directory.ts";
 import { configurationIn } from "../storage/state/configuration-in.ts";
@@ -37,23 +40,43 @@ export interface Examination {
   readonly advice: string;
 }
 
-/** Throws a StartError when there is nothing to examine, or a node runs on it. The copy lies beside the directory. */
+/** Throws a StartError when there is nothing to examine, or a node runs on it. */
 export async function examine(data: string): Promise<Examination> {
   const original = resolve(data);
   return await whileAtRest(original, () => copyAndExamine(original));
 }
 
 async function copyAndExamine(original: string): Promise<Examination> {
-  const copies = await mkdtemp(join(dirname(original), ".balsa-doctor-")).catch((cause: unknown) => {
-    throw new StartError(`no copy of ${original} can be made beside it: ${messageOf(cause)}`, { cause });
-  });
+  requireReadable(original);
+  const copy = await makeCopy(original);
   try {
-    const copy = join(copies, "data");
-    await cp(original, copy, { recursive: true, dereference: true, mode: constants.COPYFILE_FICLONE });
     return await examineCopy(copy, original);
   } finally {
-    await removeDurably(copies);
+    await rm(copy, { recursive: true, force: true });
   }
+}
+
+/**
+ * Copies the node's files to the first place that is writable and has space. A service user often cannot write to the
+ * parent directory, and in a container only the data directory may be writable.
+ */
+async function makeCopy(original: string): Promise<string> {
+  const parts = [...nodeParts, "recovery"].filter((name) => existsSync(join(original, name)));
+  const failures: string[] = [];
+  for (const place of [dirname(original), tmpdir(), original]) {
+    let copy: string | undefined;
+    try {
+      copy = await mkdtemp(join(await realpath(place), ".balsa-doctor-"));
+      for (const name of parts) await copyPart(join(original, name), join(copy, name));
+      return copy;
+    } catch (cause) {
+      failures.push(`${place}: ${errorCode(cause)}`);
+      if (copy !== undefined) await rm(copy, { recursive: true, force: true });
+    }
+  }
+  throw new StartError(
+    `no copy of ${original} can be made (${failures.join(", ")}): set TMPDIR to a writable directory with enough space`,
+  );
 }
 
 async function examineCopy(copy: string, original: string): Promise<Examination> {

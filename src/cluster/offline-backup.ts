@@ -5,13 +5,14 @@
  * Opening a log or a state writes to it. So both are opened on a copy, and the directory may be full or read-only.
  */
 
-import { constants, existsSync } from "node:fs";
-import { cp, mkdtemp, realpath, rm } from "node:fs/promises";
+import { existsSync } from "node:fs";
+import { mkdtemp, realpath, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { applyWholeLog } from "../actors/raft/whole-log.ts";
 import type { WholeBackup } from "../backup/backup-file.ts";
 import { backupPieces } from "../backup/pieces.ts";
 import { LostDataError, StartError, StorageError } from "../errors/balsa-error.ts";
+import { copyPart } from "../storage/copy.ts";
 import { layOut, readIdentity, recoveryIn } from "../storage/data-directory.ts";
 import { errorCode } from "../storage/files.ts";
 import { restoreLostIdentity } from "../storage/lost-identity.ts";
@@ -64,10 +65,8 @@ export async function saveOfflineBackup(options: OfflineBackupOptions): Promise<
 async function copyNode(root: string, copy: string, signal: AbortSignal): Promise<void> {
   if ((await readIdentity(recoveryIn(root))) !== null)
     throw new StartError(`a recovery of ${root} was interrupted: run balsa recover --data ${root} again`);
-  const options = { recursive: true, dereference: true, mode: constants.COPYFILE_FICLONE };
   for (const name of copiedParts) {
-    if (existsSync(join(root, name)))
-      await cp(join(root, name), join(copy, name), { ...options, filter: () => !signal.aborted });
+    if (existsSync(join(root, name))) await copyPart(join(root, name), join(copy, name), signal);
   }
   signal.throwIfAborted();
 }

@@ -9,7 +9,7 @@ import { StartError } from "../errors/balsa-error.ts";
 import { errorCode } from "./files.ts";
 
 /** Of a node. Whatever else lies there, as `lost+found`, is none of its business. */
-const parts = [
+export const nodeParts: readonly string[] = [
   "identity.json",
   "begun",
   "watermark",
@@ -23,7 +23,7 @@ const parts = [
 
 /** Throws a `StartError` that names the first part of a node's data below `root` which may not be read, and says what to do. */
 export function requireReadable(root: string): void {
-  const path = firstOf(parts, (name) => unreadableIn(join(root, name)));
+  const path = firstOf(nodeParts, (name) => unreadableIn(join(root, name)));
   if (path === undefined) return;
   throw new StartError(
     `${path} belongs to another user, and this one may not read it: make this user the owner of all of ${root} (chown -R)`,
@@ -35,7 +35,8 @@ function unreadableIn(path: string): string | undefined {
   try {
     accessSync(path, constants.R_OK);
     if (!statSync(path).isDirectory()) return undefined;
-    return firstOf(readdirSync(path), (name) => unreadableIn(join(path, name)));
+    const names = readdirSync(path).filter((name) => name !== "lost+found");
+    return firstOf(names, (name) => unreadableIn(join(path, name)));
   } catch (error) {
     // Whatever else is wrong with it is found by who needs it.
     return errorCode(error) === "EACCES" ? path : undefined;

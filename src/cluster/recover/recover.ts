@@ -7,13 +7,12 @@
  */
 
 import { randomBytes } from "node:crypto";
-import { constants } from "node:fs";
-import { cp } from "node:fs/promises";
 import { join } from "node:path";
 import { applyWholeLog } from "../../actors/raft/whole-log.ts";
 import type { BackupFile, WholeBackup } from "../../backup/backup-file.ts";
 import { backupPieces } from "../../backup/pieces.ts";
 import { LostDataError, StartError } from "../../errors/balsa-error.ts";
+import { copyPart } from "../../storage/copy.ts";
 import {
   type DataDirectory,
   type DirectoryIdentity,
@@ -119,7 +118,7 @@ async function saveAll(
   const { nodeId, clusterId } = old;
   const copy = join(recoveryIn(path), "state");
   await removeDurably(copy);
-  await cp(stateDirectory, copy, { recursive: true, dereference: true, mode: constants.COPYFILE_FICLONE });
+  await copyPart(stateDirectory, copy);
   const { historyBytesMax } = defaults;
   const config = { identity: old, stateDirectory: copy, snapshotDirectory, logDirectory, origin: 0, historyBytesMax };
   const survivor = await withStoreHere(config, async (store) => {
