@@ -1,12 +1,13 @@
 /**
  * @module
- * Asks somebody at a terminal before a command destroys much at once. Scripts are never asked.
+ * Asks for confirmation before a command that was typed at a prompt destroys much at once. Scripts are not asked.
  */
 
 import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
 import type { BalsaClient } from "../../client/balsa-client.ts";
 import type { Flags } from "./resolve.ts";
+import { wasTypedAtPrompt } from "./typed-command.ts";
 
 /** More than somebody types by hand: a prefix that holds so many may be a slip. */
 const unaskedKeysMax = 100;
@@ -18,10 +19,16 @@ export interface Terminal {
   readonly output: Writable;
 }
 
-/** Undefined when nobody sits at a terminal, or `--yes` has answered already. */
+/** For commands that fail without confirmation. Undefined without a terminal, and with `--yes`. */
 export function terminalOf(flags: Flags): Terminal | undefined {
   const { stdin, stderr } = process;
   return flags["yes"] !== true && stdin.isTTY && stderr.isTTY ? { input: stdin, output: stderr } : undefined;
+}
+
+/** For commands that go on unasked in a script. Also undefined in a script that was started from a terminal. */
+export function promptOf(flags: Flags): Terminal | undefined {
+  const terminal = terminalOf(flags);
+  return terminal !== undefined && wasTypedAtPrompt() ? terminal : undefined;
 }
 
 /** True for `y` or `yes`; false for anything else, and at the end of the input. */
@@ -44,7 +51,7 @@ export function confirm({ input, output }: Terminal, question: string): Promise<
 
 /** Asks before a whole store is deleted, or more keys than `unaskedKeysMax`. False when it was declined. */
 export async function mayDelete(client: BalsaClient, prefix: string, flags: Flags): Promise<boolean> {
-  const terminal = terminalOf(flags);
+  const terminal = promptOf(flags);
   if (terminal === undefined) return true;
   const { items, cursor } = await client.keysPage({ prefix }, { limit: countedKeysMax });
   if (items.length === 0 || (prefix !== "" && items.length <= unaskedKeysMax)) return true;
@@ -55,7 +62,7 @@ export async function mayDelete(client: BalsaClient, prefix: string, flags: Flag
 
 /** As `mayDelete`, where it is known already what would happen. */
 export async function mayGoOn(question: string, flags: Flags): Promise<boolean> {
-  const terminal = terminalOf(flags);
+  const terminal = promptOf(flags);
   return terminal === undefined || accepted(await confirm(terminal, question));
 }
 
@@ -64,7 +71,8 @@ export function isMany(keys: readonly unknown[]): boolean {
   return keys.length > unaskedKeysMax;
 }
 
-function accepted(confirmed: boolean): boolean {
+/** Reports a declined question on stderr, and returns `confirmed`. */
+export function accepted(confirmed: boolean): boolean {
   if (!confirmed) process.stderr.write("balsa: nothing was changed (--yes goes on without this question)\n");
   return confirmed;
 }

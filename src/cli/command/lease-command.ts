@@ -10,7 +10,7 @@ import { isPassing } from "../../client/call.ts";
 import { withoutCall } from "../../client/check/refusal.ts";
 import type { Lease } from "../../client/leases.ts";
 import { BalsaError } from "../../errors/balsa-error.ts";
-import { isMany, mayGoOn, terminalOf } from "./confirm.ts";
+import { isMany, mayGoOn, promptOf } from "./confirm.ts";
 import type { LeaseCommandName } from "./data-program.ts";
 import { complain, outputOf, type Progress, untilInterrupted, withClient } from "./open-client.ts";
 import { durationOf } from "./option.ts";
@@ -53,7 +53,7 @@ export async function runLeaseCommand(name: LeaseCommandName, given: string, fla
 
 /** Its keys go with it: asks before that are many. */
 async function mayRevoke(client: BalsaClient, id: string, flags: Flags): Promise<boolean> {
-  if (terminalOf(flags) === undefined) return true;
+  if (promptOf(flags) === undefined) return true;
   const { keys } = await client.leases.get(id);
   return !isMany(keys) || (await mayGoOn(`This deletes the ${keys.length} keys of lease ${id}. Go on?`, flags));
 }

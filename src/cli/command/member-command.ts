@@ -9,7 +9,7 @@ import { withoutCall } from "../../client/check/refusal.ts";
 import type { ListedMember, MemberAddresses, NewMember } from "../../client/members.ts";
 import { BalsaError } from "../../errors/balsa-error.ts";
 import { withProgress } from "../../launch/progress.ts";
-import { mayGoOn } from "./confirm.ts";
+import { mayGoOn, promptOf } from "./confirm.ts";
 import { advise, complain, openClient, outputOf } from "./open-client.ts";
 import { printDone, printMember, printMembers } from "./print.ts";
 import { type Flags, UsageError } from "./resolve.ts";
@@ -45,6 +45,7 @@ async function changeMembers(name: MemberCommandName, id: string, flags: Flags):
         printMember(output, await client.members.add(newMemberOf(id, flags)));
         return 0;
       case "remove":
+        if (!(await mayRemove(client, id, flags))) return 1;
         await client.members.remove(id);
         printDone(output, { id });
         return 0;
@@ -65,6 +66,14 @@ async function changeMembers(name: MemberCommandName, id: string, flags: Flags):
   } finally {
     client.close();
   }
+}
+
+/** Asks before a healthy voter is removed. False if that was declined. */
+async function mayRemove(client: BalsaClient, id: string, flags: Flags): Promise<boolean> {
+  if (promptOf(flags) === undefined) return true;
+  const member = (await client.members.list()).find((listed) => listed.id === id);
+  if (member?.role !== "voter" || !member.healthy) return true;
+  return await mayGoOn(`${id} is a healthy voter. Remove it from the cluster?`, flags);
 }
 
 /**

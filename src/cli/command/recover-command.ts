@@ -8,7 +8,7 @@ import { StorageError } from "../../errors/balsa-error.ts";
 import { withProgress } from "../../launch/progress.ts";
 import { printFields, showShare } from "./backup-print.ts";
 import { readSettings } from "./config-file.ts";
-import { mayGoOn, terminalOf } from "./confirm.ts";
+import { accepted, confirm, terminalOf } from "./confirm.ts";
 import { outputOf, tell } from "./open-client.ts";
 import type { Flags } from "./resolve.ts";
 import { recoverSettings } from "./settings.ts";
@@ -54,7 +54,8 @@ async function isMeant(survivor: Survivor, flags: Flags): Promise<boolean> {
       "old directories again: together they would go on as the old cluster.",
   );
   if (flags["yes"] === true) return true;
-  if (terminalOf(flags) !== undefined) return await mayGoOn("Go on?", flags);
+  const terminal = terminalOf(flags);
+  if (terminal !== undefined) return accepted(await confirm(terminal, "Go on?"));
   tell("nothing was changed: say --yes if this is meant");
   return false;
 }
