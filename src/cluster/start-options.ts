@@ -4,9 +4,12 @@
  */
 
 import { withoutSecrets } from "../errors/secret.ts";
+import { type PemSource, pathOf } from "../tls/source.ts";
 import { defaults } from "./defaults.ts";
 import type { LogLine, NodeOptions, StartOptions } from "./options.ts";
 import { temporaryDirectory } from "./temporary-directory.ts";
+import type { TlsOptions } from "./tls-options.ts";
+import { intendedPath, isLiteralPath } from "./user-path.ts";
 
 /** Makes the directory when none is named: then it is temporary, and the node's to remove. Undefined is left out. */
 export async function completeOptions(
@@ -30,10 +33,35 @@ export async function completeOptions(
     historyBytesMax: defaults.historyBytesMax,
     slowRequestMs: defaults.slowRequestMs,
     ...given,
+    ...intendedPaths(given),
     log: (line) => given.log?.(lineWithoutSecrets(line)),
-    data: given.data ?? (await temporaryDirectory()),
+    data: given.data === undefined ? await temporaryDirectory() : intendedPath(given.data, "data"),
   };
+  if (isLiteralPath(options.data)) {
+    const message =
+      `the data directory ${JSON.stringify(options.data)} exists under exactly this name, so it is used. ` +
+      "If ~, quotes or white space were not meant literally, stop the node and move the directory";
+    options.log({ level: "warn", actor: "main", message, fields: {} });
+  }
   return { options, temporary };
+}
+
+function intendedPaths({ backups, tls, peerTls }: StartOptions): StartOptions {
+  return {
+    ...(backups && { backups: { ...backups, directory: intendedPath(backups.directory, "backups.directory") } }),
+    ...(tls && { tls: withIntendedFiles(tls, "tls") }),
+    ...(peerTls && { peerTls: withIntendedFiles(peerTls, "peerTls") }),
+  };
+}
+
+function withIntendedFiles<Options extends TlsOptions>(options: Options, option: string): Options {
+  const files: Record<string, PemSource> = {};
+  for (const name of ["cert", "key", "ca"] as const) {
+    const source = options[name];
+    const path = source === undefined ? undefined : pathOf(source);
+    if (path !== undefined) files[name] = intendedPath(path, `${option}.${name}`);
+  }
+  return { ...options, ...files };
 }
 
 function lineWithoutSecrets(line: LogLine): LogLine {

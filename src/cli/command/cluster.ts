@@ -3,6 +3,7 @@
  * `balsa cluster`: reads its settings and hands over to the launcher.
  */
 
+import { resolve } from "node:path";
 import { StartError } from "../../errors/balsa-error.ts";
 import { type LaunchOptions, launch } from "../../launch/launcher.ts";
 import { JsonLog, type LauncherLog, PrefixedLog } from "../../launch/launcher-log.ts";
@@ -30,11 +31,13 @@ export async function cluster(flags: Flags): Promise<number> {
   // The nodes get environment and config file as they are. With one certificate for clients, all of them have TLS.
   const { tls } = tlsOptionsOf(readSettings(tlsSettings, flags), () => undefined);
   const isSecure = tls !== undefined && (tls.mode ?? "required") === "required";
+  const data = settings.text("data") ?? "./data";
   return await launchOrExplain({
     nodes,
     httpPort,
     raftPort,
-    data: settings.text("data") ?? "./data",
+    // A ~ that is left names an existing directory. A node whose subdirectory is new must not expand it.
+    data: data.startsWith("~") ? resolve(data) : data,
     leaseReads: settings.switch("lease-reads"),
     logLevel: settings.text("log-level") ?? "info",
     logFormat: settings.text("log-format") ?? (process.stderr.isTTY ? "pretty" : "json"),

@@ -12,7 +12,15 @@ import { parseJsonText } from "../../json/parse.ts";
 import { positionOf } from "../../json/place.ts";
 import { inspectNames } from "../../json/repeated-name.ts";
 import { decodeJsonText } from "../../json/text.ts";
-import { type ConfigFile, type Flags, resolveSettings, type Settings, UsageError } from "./resolve.ts";
+import {
+  type ConfigFile,
+  type Flags,
+  pathFrom,
+  resolveSettings,
+  type Settings,
+  UsageError,
+  variableValue,
+} from "./resolve.ts";
 import type { Setting } from "./setting.ts";
 
 /** One command's settings from all sources. Throws a UsageError that says what to mend. */
@@ -23,8 +31,8 @@ export function readSettings(table: readonly Setting[], flags: Flags): Settings 
 /** Undefined when no config file was named. */
 export function configPathOf(flags: Flags): string | undefined {
   if (typeof flags["config"] === "string") return flags["config"];
-  const variable = process.env["BALSA_CONFIG"];
-  return variable === "" ? undefined : variable;
+  const variable = variableValue(process.env["BALSA_CONFIG"], "path");
+  return variable === undefined ? undefined : pathFrom(variable, "BALSA_CONFIG");
 }
 
 function readConfigFile(path: string | undefined): ConfigFile | undefined {

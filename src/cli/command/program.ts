@@ -17,6 +17,7 @@ import type { Shell } from "./completion.ts";
 import { addDataCommands } from "./data-program.ts";
 import type { MemberCommandName } from "./member-command.ts";
 import { addSettings, outputOption, yesOption } from "./option.ts";
+import { resolvePathArguments } from "./path-arguments.ts";
 import { type Flags, UsageError } from "./resolve.ts";
 import { addRunCommands, type Run } from "./run-program.ts";
 import { clientSettings, clusterSettings, doctorSettings, recoverSettings, serveSettings } from "./settings.ts";
@@ -26,7 +27,7 @@ import { misspeltVariables } from "./variables.ts";
 const shells = ["bash", "zsh", "fish"] as const;
 
 const doctorHelp = `
-The node must not run. Nothing in the directory is changed: a copy of it is examined, beside it.
+The node must not run. Nothing in the directory is changed: a temporary copy of it is examined.
 Exits 1 when something is damaged.
 
 Example:
@@ -63,6 +64,7 @@ export async function run(typed: readonly string[]): Promise<void> {
     for (const line of misspeltVariables(variables)) process.stderr.write(`balsa: ${line}\n`);
     program.hook("preAction", (_, action) => {
       if (opensDatabase.has(action.name())) process.umask(0o077);
+      resolvePathArguments(action);
     });
     await program.parseAsync([...args], { from: "user" });
     endIfHungUp();
@@ -201,7 +203,9 @@ function addMemberCommands(program: Command, run: Run): void {
   );
   add("list", "print the members");
   add("add <id>", "add a member; it gets a vote once it has caught up", [...addresses, learner, incarnation]);
-  add("remove <id>", "remove a member; a leader hands leadership over first");
+  add("remove <id>", "remove a member; a leader hands leadership over first", [
+    yesOption("do not ask before a healthy voter is removed"),
+  ]);
   add("promote <id>", "give a learner a vote once it has caught up");
   add("update <id>", "change the addresses of a member", addresses);
   add("replace <id>", "replace a lost data directory by a new one", [...addresses, incarnation, yesOption()]);

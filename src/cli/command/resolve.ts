@@ -3,6 +3,9 @@
  * Where a setting's value comes from: flag, then environment, then config file, then default.
  */
 
+import { existsSync } from "node:fs";
+import { intendedPath, unquote } from "../../cluster/user-path.ts";
+import { messageOf } from "../../errors/caught.ts";
 import { nearest } from "../../errors/nearest.ts";
 import { byteUnits, durationUnits, flagOf, type Setting, type SettingValue, type Unit, variableOf } from "./setting.ts";
 import { everySetting } from "./settings.ts";
@@ -107,13 +110,30 @@ function requireKnown({ path, entries }: ConfigFile): void {
 function valueOf(setting: Setting, { flags, env, file }: Sources): SettingValue | undefined {
   const flag = flags[flagAttribute(setting)];
   if (flag !== undefined) return parse(setting, flag, flagOf(setting));
-  const variable = env[variableOf(setting)];
-  if (variable !== undefined && variable !== "") return parse(setting, variable, variableOf(setting));
+  const variable = variableValue(env[variableOf(setting)], setting.type);
+  if (variable !== undefined) return parse(setting, variable, variableOf(setting));
   const entry = file?.entries[setting.name];
   if (file !== undefined && entry !== undefined) {
     return parse(setting, entry, `config file ${file.path}: ${setting.name}`);
   }
   return setting.default;
+}
+
+/** A variable without the quotes and the CR that an environment file may leave. Undefined if it is unset or empty. */
+export function variableValue(text: string | undefined, type: Setting["type"]): string | undefined {
+  if (text === undefined) return undefined;
+  if (type === "path") return unquote(text) === "" && !existsSync(text) ? undefined : text; // `pathFrom` unquotes it.
+  const value = type === "list" ? unquote(text).split(",").map(unquote).join(",") : unquote(text);
+  return value === "" ? undefined : value;
+}
+
+/** The path that the user meant. Throws a UsageError that begins with `where` if that is unclear. */
+export function pathFrom(given: string, where: string): string {
+  try {
+    return intendedPath(given, where);
+  } catch (cause) {
+    throw new UsageError(messageOf(cause));
+  }
 }
 
 /** The name under which commander files a flag: its words in camel case. */
@@ -125,6 +145,7 @@ type Parser = (given: unknown) => SettingValue | undefined;
 
 const parsers: Readonly<Record<Setting["type"], { readonly wanted: string; readonly parse: Parser }>> = {
   string: { wanted: "a text that is not empty", parse: (given) => (isText(given) ? given : undefined) },
+  path: { wanted: "a text that is not empty", parse: (given) => (isText(given) ? given : undefined) },
   boolean: { wanted: "true or false", parse: parseBoolean },
   count: { wanted: "a whole number", parse: parseCount },
   bytes: { wanted: "a number of bytes, as 65536, 64KiB, 1MiB or 2GiB", parse: parseBytes },
@@ -139,7 +160,7 @@ function parse(setting: Setting, given: unknown, where: string): SettingValue {
   if (setting.choices !== undefined && !(typeof value === "string" && setting.choices.includes(value))) {
     throw new UsageError(`${where}: ${JSON.stringify(given)} is none of ${setting.choices.join(", ")}`);
   }
-  return value;
+  return setting.type === "path" ? pathFrom(String(value), where) : value;
 }
 
 function isText(given: unknown): given is string {

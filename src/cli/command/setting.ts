@@ -4,7 +4,7 @@
  * file. The type gives the units.
  */
 
-export type SettingType = "string" | "count" | "bytes" | "duration" | "boolean" | "list";
+export type SettingType = "string" | "path" | "count" | "bytes" | "duration" | "boolean" | "list";
 
 export type SettingValue = string | number | boolean | readonly string[];
 

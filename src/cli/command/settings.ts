@@ -51,7 +51,7 @@ export const serveSettings: readonly Setting[] = [
   },
   {
     name: "data",
-    type: "string",
+    type: "path",
     placeholder: "directory",
     help: "this node's own directory; created if missing",
   },
@@ -128,7 +128,7 @@ export const serveSettings: readonly Setting[] = [
   },
   {
     name: "token-file",
-    type: "string",
+    type: "path",
     placeholder: "file",
     help: "an admin's token for other nodes, to join them without --peer-tls-cert",
   },
@@ -169,7 +169,7 @@ export const serveSettings: readonly Setting[] = [
   },
   {
     name: "backup-dir",
-    type: "string",
+    type: "path",
     placeholder: "directory",
     help: "write backups of the cluster to this directory; set it on one node",
   },
@@ -218,7 +218,7 @@ export const clusterSettings: readonly Setting[] = [
   },
   {
     name: "data",
-    type: "string",
+    type: "path",
     placeholder: "directory",
     default: "./data",
     help: "directory with a subdirectory for each node",
@@ -246,25 +246,25 @@ export const clusterSettings: readonly Setting[] = [
 export const accessSettings: readonly Setting[] = [
   {
     name: "tls-ca",
-    type: "string",
+    type: "path",
     placeholder: "file",
     help: "trust certificates of this authority alone",
   },
   {
     name: "tls-cert",
-    type: "string",
+    type: "path",
     placeholder: "file",
     help: "identify yourself by this certificate",
   },
   {
     name: "tls-key",
-    type: "string",
+    type: "path",
     placeholder: "file",
     help: "the private key of --tls-cert, if it is in another file",
   },
   {
     name: "token-file",
-    type: "string",
+    type: "path",
     placeholder: "file",
     help: "send the token in this file; the variable BALSA_TOKEN can hold the token itself",
   },

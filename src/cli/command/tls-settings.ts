@@ -23,11 +23,11 @@ function settingsOf(port: string, whom: string, authorities: string): readonly S
     },
     {
       name: `${port}-cert`,
-      type: "string",
+      type: "path",
       placeholder: "file",
       help: `this node's certificate for ${whom}, as PEM; read again when it is replaced`,
     },
-    { name: `${port}-key`, type: "string", placeholder: "file", help: `the private key of --${port}-cert` },
-    { name: `${port}-ca`, type: "string", placeholder: "file", help: authorities },
+    { name: `${port}-key`, type: "path", placeholder: "file", help: `the private key of --${port}-cert` },
+    { name: `${port}-ca`, type: "path", placeholder: "file", help: authorities },
   ];
 }
