@@ -25,6 +25,10 @@ export interface Loaded<Value> {
   readonly bytes: number;
   /** How long it may be kept, where that is less than the cache would; 0: not at all. */
   readonly keepMs?: number;
+  /** How long it may be served after that, if less than the cache allows. Default: 0 with a `keepMs`, else no limit. */
+  readonly staleMs?: number;
+  /** Whether only the caller that started the load may use it. */
+  readonly isSingleUse?: boolean;
 }
 
 export type Load<Value> = () => Promise<Loaded<Value>>;
@@ -50,6 +54,12 @@ export interface CacheParts {
   readonly tally: CacheTally;
   /** A monotonic clock; default: that of `performance`. */
   readonly nowMs?: () => number;
+}
+
+/** The result of another caller's load, or that of `loadAlone` if it may not be shared (RFC 9111, section 4). */
+export async function join<Value>(inFlight: Promise<Loaded<Value>>, loadAlone: Load<Value>): Promise<Loaded<Value>> {
+  const loaded = await inFlight;
+  return loaded.isSingleUse === true ? await loadAlone() : loaded;
 }
 
 export class ReadThrough<Value> {
@@ -92,11 +102,19 @@ export class ReadThrough<Value> {
     void this.#begin(key, load);
   }
 
-  /** Loads the key, or waits for whoever loads it already. Rejects as the load does, or with TIMEOUT after `waitMs`. */
-  async load(key: string, load: Load<Value>, waitMs: number = Number.POSITIVE_INFINITY): Promise<Loaded<Value>> {
+  /**
+   * Loads the key, or waits for the load in flight; if that result is for a single use, calls `loadAlone`. Rejects as the
+   * load does, or with TIMEOUT after `waitMs`.
+   */
+  async load(
+    key: string,
+    load: Load<Value>,
+    waitMs: number = Number.POSITIVE_INFINITY,
+    loadAlone: Load<Value> = load,
+  ): Promise<Loaded<Value>> {
     const underWay = this.#loads.get(key);
     if (underWay !== undefined) this.#tally.deduplicatedLoads++;
-    return await within(underWay ?? this.#begin(key, load), waitMs);
+    return await within(underWay === undefined ? this.#begin(key, load) : join(underWay, loadAlone), waitMs);
   }
 
   /** From now on nothing is given that was loaded, or asked for, before. */
@@ -111,16 +129,18 @@ export class ReadThrough<Value> {
   }
 
   /** What somebody else has loaded. */
-  keep(key: string, { value, bytes, keepMs = Number.POSITIVE_INFINITY }: Loaded<Value>): void {
+  keep(key: string, loaded: Loaded<Value>): void {
+    const { value, bytes, keepMs = Number.POSITIVE_INFINITY } = loaded;
     const { ttlMs, staleMs, missingMs } = this.#bounds;
     const freshMs = Math.min(value === null ? missingMs : ttlMs, ttlMs, keepMs);
     if (freshMs <= 0) return this.#kept.delete(key);
     const freshUntilMs = this.#nowMs() + freshMs;
     // What may be kept for less belongs to somebody else, who says when it is old.
-    const isOwn = value !== null && keepMs === Number.POSITIVE_INFINITY;
-    const usableUntilMs = isOwn ? freshUntilMs + staleMs : freshUntilMs;
+    const staleMsMax = loaded.staleMs ?? (keepMs === Number.POSITIVE_INFINITY ? staleMs : 0);
+    const usableUntilMs = value === null ? freshUntilMs : freshUntilMs + Math.min(staleMs, staleMsMax);
     this.#kept.set(key, { value, freshUntilMs, usableUntilMs }, key.length + bytes);
   }
+
   #begin(key: string, load: Load<Value>): Promise<Loaded<Value>> {
     return this.#loads.begin(key, load, (loaded) => this.keep(key, loaded));
   }

@@ -29,6 +29,16 @@ export interface CacheGroupOptions {
   readonly staleWhileRevalidate?: string | undefined;
   /** How long the source may take; default `"5s"`. */
   readonly timeout?: string | undefined;
+  /** Keeps an origin's responses only as long as RFC 9111 allows a shared cache; default false. */
+  readonly followCacheControl?: boolean | undefined;
+  /** Serves values with the origin's `Content-Type`; default false. */
+  readonly passContentType?: boolean | undefined;
+}
+
+export interface TypedValue {
+  readonly value: Uint8Array;
+  /** The origin's, if the group has `passContentType`; otherwise `application/octet-stream`. */
+  readonly contentType: string;
 }
 
 /** A group as the node that answers has it: its settings, and its counters there. */
@@ -49,11 +59,27 @@ export class CachedValues {
 
   /** Undefined when the source does not have the key. */
   async get(key: KeyLike, options: CallOptions = {}): Promise<Uint8Array | undefined> {
-    return await about("cache.get", key, async () => {
+    return (await this.#get("cache.get", key, options))?.value;
+  }
+
+  /**
+   * As `get`, with the value's media type.
+   *
+   * @example
+   * const logo = await client.cache("images").getWithType("logo.png");
+   * console.log(logo?.contentType); // image/png
+   */
+  async getWithType(key: KeyLike, options: CallOptions = {}): Promise<TypedValue | undefined> {
+    return await this.#get("cache.getWithType", key, options);
+  }
+
+  async #get(method: string, key: KeyLike, options: CallOptions): Promise<TypedValue | undefined> {
+    return await about(method, key, async () => {
       checkKey(key);
-      checkCallOptions("cache.get", options);
+      checkCallOptions(method, options);
       const answer = await this.#link.get(cachePath(this.#group, key), options);
-      if (answer.status === 200) return answer.body;
+      const contentType = answer.headers.get("content-type") ?? "application/octet-stream";
+      if (answer.status === 200) return { value: answer.body, contentType };
       const error = errorOf(answer);
       if (error.code === "KEY_NOT_FOUND") return undefined;
       throw error;

@@ -14,7 +14,7 @@ export {
   type TransactionOptions,
 } from "./balsa-client.ts";
 export { type KeyLike, textOf } from "./bytes.ts";
-export type { CachedValues, CacheGroupOptions, CacheGroupStatus, CacheSource, Caches } from "./caches.ts";
+export type { CachedValues, CacheGroupOptions, CacheGroupStatus, CacheSource, Caches, TypedValue } from "./caches.ts";
 export type { CallOptions, WriteOptions } from "./call.ts";
 export type { Change } from "./change.ts";
 export type { ElectionOptions, Leader, Leadership } from "./election.ts";

@@ -4,6 +4,7 @@
  */
 
 import type { Command, Operation } from "../kv/command.ts";
+import type { SettingSpace } from "../kv/setting.ts";
 
 /**
  * The highest. Level 1 is what commit 2e3d62e reads; level 2 has what nodes remember of each other
@@ -30,10 +31,34 @@ export const operationLevels: Readonly<Record<Operation["kind"], number>> = {
   setting: 4,
 };
 
+/** Cache groups with `followCacheControl` or `passContentType`. An earlier release would silently ignore both. */
+export const groupOptionsLevel = 5;
+
+/** The level that a setting needs. A null value deletes it. */
+export function settingLevel({
+  space,
+  value,
+}: {
+  readonly space: SettingSpace;
+  readonly value: Uint8Array | null;
+}): number {
+  // Nodes write these documents with `JSON.stringify`, which adds no spaces and escapes every quote within a string.
+  const hasGroupOptions =
+    space === "caches" &&
+    value !== null &&
+    /"(?:followCacheControl|passContentType)":true/.test(new TextDecoder().decode(value));
+  return hasGroupOptions ? groupOptionsLevel : operationLevels.setting;
+}
+
+/** The level that an operation needs with its content. */
+export function operationLevel(operation: Operation): number {
+  return operation.kind === "setting" ? settingLevel(operation) : operationLevels[operation.kind];
+}
+
 /** The same of a whole command. Numbers of writes came with sessions, and tokens with settings. */
 export function commandLevel({ operation, principal, idempotency }: Omit<Command, "origin" | "sequence">): number {
   return Math.max(
-    operationLevels[operation.kind],
+    operationLevel(operation),
     idempotency?.place === undefined ? 1 : operationLevels.sessionOpen,
     principal === undefined ? 1 : operationLevels.setting,
   );

@@ -22,8 +22,10 @@ const groupOptions: readonly Option[] = [
   new Option("--origin <url>", "values come from this folder of an HTTP server, ending in /"),
   new Option("--bytes-max <bytes>", "bytes of keys and values that each node keeps (default 64MiB)"),
   new Option("--ttl <time>", "load a value anew after this time"),
-  new Option("--stale <time>", "with --ttl: serve the old value so long while a new one is loaded"),
+  new Option("--stale <time>", "serve an expired value so long while a new one is loaded"),
   new Option("--timeout <time>", "how long the source may take (default 5s)"),
+  new Option("--follow-cache-control", "with --origin: keep a response only as long as its headers allow (RFC 9111)"),
+  new Option("--pass-content-type", "with --origin: serve values with the origin's Content-Type"),
 ];
 
 const shapes: Readonly<Record<CacheCommandName, Shape>> = {

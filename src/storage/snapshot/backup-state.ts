@@ -18,7 +18,7 @@ import {
 } from "../../backup/backup-file.ts";
 import type { BackupHeader, BackupKey, BackupLease, BackupTotals } from "../../backup/format.ts";
 import { encode } from "../../codec/codec.ts";
-import { operationLevels } from "../../codec/level.ts";
+import { operationLevels, settingLevel } from "../../codec/level.ts";
 import { attachmentKey, currentKey, dueKey, leaseKey } from "../../kv/keys.ts";
 import { encodeLease } from "../../kv/lease.ts";
 import { operationsMax } from "../../kv/limits.ts";
@@ -134,7 +134,7 @@ export async function surveyBackup(
   requireClockAbove(whole, nowMs);
   const settings = found.filter(({ space }) => withTokens || space !== "tokens");
   const tokens = found.filter(({ space }) => space === "tokens").length;
-  const level = settings.length > 0 ? operationLevels.setting : operationLevels.put;
+  const level = Math.max(operationLevels.put, ...settings.map(settingLevel));
   return { path, whole, meta: metaOf(whole, renumbering, stateHash), renumbering, settings, tokens, level };
 }
 

@@ -21,6 +21,9 @@ export interface GroupSettings {
   readonly ttl?: string;
   readonly staleWhileRevalidate?: string;
   readonly timeout?: string;
+  /** Absent when off, like `passContentType`: a group without both is stored as level 4 has it. */
+  readonly followCacheControl?: true;
+  readonly passContentType?: true;
   readonly source: GroupSource;
 }
 
@@ -29,7 +32,15 @@ export const groupDefaults: { readonly bytesMax: number; readonly timeout: strin
   timeout: "5s",
 };
 
-const names: readonly string[] = ["bytesMax", "ttl", "staleWhileRevalidate", "timeout", "source"];
+const names: readonly string[] = [
+  "bytesMax",
+  "ttl",
+  "staleWhileRevalidate",
+  "timeout",
+  "followCacheControl",
+  "passContentType",
+  "source",
+];
 const spanMsMax = 365 * 86_400_000;
 const timeoutMsMax = 60_000;
 
@@ -69,15 +80,24 @@ function settingsOf(value: object): GroupSettings {
   const ttl = spanIn(fields, "ttl", spanMsMax);
   const staleWhileRevalidate = spanIn(fields, "staleWhileRevalidate", spanMsMax);
   const timeout = spanIn(fields, "timeout", timeoutMsMax);
-  if (staleWhileRevalidate !== undefined && ttl === undefined)
+  const followCacheControl = isOn(fields, "followCacheControl");
+  if (staleWhileRevalidate !== undefined && ttl === undefined && !followCacheControl)
     throw bad("staleWhileRevalidate of the group needs a ttl: without one, no value is ever past its time");
   return {
     bytesMax,
     ...(ttl === undefined ? {} : { ttl }),
     ...(staleWhileRevalidate === undefined ? {} : { staleWhileRevalidate }),
     ...(timeout === undefined ? {} : { timeout }),
+    ...(followCacheControl ? { followCacheControl } : {}),
+    ...(isOn(fields, "passContentType") ? { passContentType: true } : {}),
     source,
   };
+}
+
+function isOn(fields: Fields, name: string): boolean {
+  const value = fields.get(name) ?? false;
+  if (typeof value === "boolean") return value;
+  throw bad(`${name} of the group takes true or false`);
 }
 
 function spanIn(fields: Fields, name: string, msMax: number): string | undefined {

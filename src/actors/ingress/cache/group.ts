@@ -3,6 +3,8 @@
  * What every cache group can do, whatever its source, and what it counts.
  */
 
+import type { Metadata } from "./source.ts";
+
 /** Who asks, and what that means for the answer. */
 export interface CacheAsk {
   readonly key: string;
@@ -21,6 +23,7 @@ export interface CacheAnswer {
   readonly revision: number;
   /** How long another node may believe it. */
   readonly freshMs: number;
+  readonly metadata?: Metadata | null;
 }
 
 /** A node's own, since it started; hits and misses are those of its clients. */

@@ -113,8 +113,12 @@ export class CacheGroups {
     const timeoutMs = spanMs(settings.timeout ?? groupDefaults.timeout, 0);
     const ttlMs = spanMs(settings.ttl, Number.POSITIVE_INFINITY);
     const staleMs = spanMs(settings.staleWhileRevalidate, 0);
-    const origin = new OriginSource({ url: source.url, allowed, timeoutMs, valueBytesMax }, caller);
-    const group = new OwnedGroup({ name, index, bytesMax, ttlMs, staleMs, timeoutMs }, origin, peers, tally);
+    const { followCacheControl = false, passContentType = false } = settings;
+    const defaultLifetimeMs = settings.ttl === undefined ? undefined : ttlMs;
+    const headerOptions = { followCacheControl, passContentType, defaultLifetimeMs };
+    const origin = new OriginSource({ url: source.url, allowed, timeoutMs, valueBytesMax, ...headerOptions }, caller);
+    const options = { name, index, bytesMax, ttlMs, staleMs, timeoutMs, followCacheControl };
+    const group = new OwnedGroup(options, origin, peers, tally);
     return { ...shared, group, prefix: null };
   }
 

@@ -11,6 +11,8 @@ import {
   type IncomingMessage,
 } from "node:http";
 import { Agent as HttpsAgent, request as httpsRequest } from "node:https";
+import type { Socket } from "node:net";
+import { TLSSocket } from "node:tls";
 
 export interface HttpCall {
   readonly protocol: "http:" | "https:";
@@ -37,16 +39,22 @@ export interface HttpAnswer {
   readonly body: Uint8Array;
 }
 
-/** `refused`: nobody listens there. `silent`: it took too long. `tooLarge`: more than `bodyBytesMax`. */
-export type CallFailure = "refused" | "silent" | "tooLarge" | "broken";
+/**
+ * `refused`: nobody listens there. `silent`: it took too long. `tooLarge`: more than `bodyBytesMax`. `certificate`: the
+ * server's certificate failed verification.
+ */
+export type CallFailure = "refused" | "silent" | "tooLarge" | "certificate" | "broken";
 
 export class CallError extends Error {
   readonly why: CallFailure;
+  /** The code of the underlying error, such as `CERT_HAS_EXPIRED`. Unlike the message, it never names the server. */
+  readonly code: string | undefined;
 
-  constructor(why: CallFailure, message: string) {
+  constructor(why: CallFailure, message: string, code?: string) {
     super(message);
     this.name = "CallError";
     this.why = why;
+    this.code = code;
   }
 }
 
@@ -116,7 +124,7 @@ export class HttpCaller {
       const fail = (cause: NodeJS.ErrnoException): void => {
         patience.end();
         const isStale = request.reusedSocket && !answered && cause.code === "ECONNRESET";
-        reject(isStale ? new StaleConnectionError(cause.message) : failureOf(cause));
+        reject(isStale ? new StaleConnectionError(cause.message) : failureOf(cause, request.socket));
       };
       request.on("socket", () => {
         if (call.isWanted?.() === false) giveUp("silent", "another call had no answer");
@@ -204,7 +212,9 @@ function ownBytes(chunks: readonly Buffer[], bytes: number): Uint8Array {
   return own;
 }
 
-function failureOf(cause: NodeJS.ErrnoException): CallError {
+function failureOf(cause: NodeJS.ErrnoException, socket: Socket | null): CallError {
   if (cause instanceof CallError) return cause;
-  return new CallError(cause.code === "ECONNREFUSED" ? "refused" : "broken", cause.message);
+  const { message, code } = cause;
+  if (socket instanceof TLSSocket && socket.authorizationError) return new CallError("certificate", message, code);
+  return new CallError(code === "ECONNREFUSED" ? "refused" : "broken", message, code);
 }

@@ -3,11 +3,17 @@
  * Values of an HTTP server: `GET <url><key>`.
  */
 
+import { promisify } from "node:util";
+import { gunzip } from "node:zlib";
+import { freshnessOf } from "../../../cache/http-freshness.ts";
 import { isAllowedOrigin } from "../../../cache/origin-url.ts";
+import type { Loaded } from "../../../cache/read-through.ts";
 import { BalsaError } from "../../../errors/balsa-error.ts";
+import { contentCodings } from "../http/content-coding.ts";
+import { shown } from "../http/fields.ts";
 import { CallError, type CallFailure, type HttpAnswer, type HttpCaller } from "./http-call.ts";
 import { escapedKey, hasDotSegment } from "./key.ts";
-import { type Source, sourceFailed, sourceTooSlow } from "./source.ts";
+import { type Content, loadedOf, type Source, sourceFailed, sourceTooSlow } from "./source.ts";
 
 export interface OriginOptions {
   /** As `originUrl` gives it. */
@@ -16,6 +22,10 @@ export interface OriginOptions {
   readonly allowed: readonly string[];
   readonly timeoutMs: number;
   readonly valueBytesMax: number;
+  readonly followCacheControl: boolean;
+  readonly passContentType: boolean;
+  /** With `followCacheControl`, the lifetime of a response that states none. */
+  readonly defaultLifetimeMs: number | undefined;
 }
 
 /** Where the origin is remains between the operator and the node. */
@@ -23,8 +33,15 @@ const failures: Readonly<Record<CallFailure, string>> = {
   refused: "the origin cannot be reached",
   silent: "the origin does not answer",
   tooLarge: "the origin's answer is larger than a value may be",
+  certificate: "the origin's TLS certificate was rejected",
   broken: "the connection to the origin failed",
 };
+
+const unknownAuthority = /^(?:UNABLE_TO_|SELF_SIGNED_|DEPTH_ZERO_)/;
+/** Asks for no compression, which would cost this thread time. Some origins send gzip regardless. */
+const requestHeaders = { accept: "*/*", "accept-encoding": "identity", "user-agent": "balsa" };
+/** A type that is short, and safe to send in a header. */
+const mediaType = /^(?=.{3,256}$)[\w!#$&^.+-]+\/[\w!#$&^.+-]+[\t -~]*$/;
 
 export class OriginSource implements Source {
   readonly #options: OriginOptions;
@@ -37,16 +54,27 @@ export class OriginSource implements Source {
     this.#url = new URL(options.url);
   }
 
-  async load(key: string): Promise<Uint8Array | null> {
-    const { url, allowed } = this.#options;
+  async load(key: string): Promise<Loaded<Content>> {
+    const { url, allowed, valueBytesMax, followCacheControl, passContentType, defaultLifetimeMs } = this.#options;
     if (!isAllowedOrigin(url, allowed)) throw originForbidden(url);
-    if (hasDotSegment(key)) return null;
-    const { status, headers, body } = await this.#ask(key);
-    if (status === 404 || status === 410) return null;
-    if (status !== 200) throw sourceFailed(`the origin answered ${status}`);
-    const encoding = headers["content-encoding"] ?? "identity";
-    if (encoding !== "identity") throw sourceFailed("the origin answered with an encoding that was not asked for");
-    return body;
+    if (hasDotSegment(key)) return loadedOf(null);
+    const sentAtMs = performance.now();
+    const response = await this.#ask(key);
+    const { status, headers } = response;
+    const isMissing = status === 404 || status === 410;
+    if (status !== 200 && !isMissing) throw sourceFailed(`the origin answered ${status}`);
+    const bytes = isMissing ? null : await decodedBody(response, valueBytesMax);
+    const type = headers["content-type"] ?? "";
+    const metadata = passContentType && mediaType.test(type) ? { contentType: type } : {};
+    if (!followCacheControl) return loadedOf(bytes, metadata);
+    const nowMs = performance.now();
+    const { ageMs, freshMs, staleMs, isPrivate } = freshnessOf(
+      { headers, receivedAtMs: Date.now(), delayMs: nowMs - sentAtMs },
+      // The group has a short limit of its own for missing keys.
+      isMissing ? Number.POSITIVE_INFINITY : defaultLifetimeMs,
+    );
+    const loaded = loadedOf(bytes, { ...metadata, createdAtMs: nowMs - ageMs, isPrivate });
+    return { ...loaded, keepMs: freshMs, staleMs, isSingleUse: freshMs === 0 };
   }
 
   async #ask(key: string): Promise<HttpAnswer> {
@@ -60,14 +88,38 @@ export class OriginSource implements Source {
         port: Number(port === "" ? (isSecure ? 443 : 80) : port),
         method: "GET",
         path: pathname + escapedKey(key),
-        headers: { accept: "*/*", "accept-encoding": "identity" },
+        headers: requestHeaders,
         timeoutMs,
-        bodyBytesMax: valueBytesMax,
+        // gzip makes incompressible bytes slightly larger.
+        bodyBytesMax: valueBytesMax + Math.ceil(valueBytesMax / 100) + 1024,
       });
     } catch (error) {
       if (!(error instanceof CallError)) throw error;
-      throw error.why === "silent" ? sourceTooSlow(timeoutMs) : sourceFailed(failures[error.why]);
+      throw error.why === "silent" ? sourceTooSlow(timeoutMs) : sourceFailed(failureDetail(error));
     }
+  }
+}
+
+function failureDetail({ why, code }: CallError): string {
+  if (code === undefined || why === "refused") return failures[why];
+  const advice = unknownAuthority.test(code) ? "; to trust its CA, start the nodes with NODE_EXTRA_CA_CERTS" : "";
+  return `${failures[why]} (${code})${advice}`;
+}
+
+/** Throws SOURCE_FAILED. Decompression stops at `bytesMax`. */
+async function decodedBody({ headers, body }: HttpAnswer, bytesMax: number): Promise<Uint8Array> {
+  const coding = contentCodings(headers["content-encoding"]).join(", ");
+  if (coding === "") {
+    if (body.length > bytesMax) throw sourceFailed(failures.tooLarge);
+    return body;
+  }
+  if (coding !== "gzip" && coding !== "x-gzip")
+    throw sourceFailed(`the origin's response has the encoding ${shown(coding)}, and only gzip is decoded`);
+  try {
+    // The copy keeps zlib's larger buffer out of the cache.
+    return new Uint8Array(await promisify(gunzip)(body, { maxOutputLength: bytesMax }));
+  } catch (error) {
+    throw sourceFailed(error instanceof RangeError ? failures.tooLarge : "the origin's response is not valid gzip");
   }
 }
 

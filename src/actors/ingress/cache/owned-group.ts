@@ -4,11 +4,11 @@
  */
 
 import { Loads, within } from "../../../cache/loads.ts";
-import { type CacheBounds, type Loaded, ReadThrough } from "../../../cache/read-through.ts";
+import { type CacheBounds, join, type Loaded, ReadThrough } from "../../../cache/read-through.ts";
 import type { CacheAnswer, CacheAsk, Group, GroupCounts, GroupTally } from "./group.ts";
 import { HotKeys } from "./hot-keys.ts";
 import type { CacheMember, Peers } from "./peers.ts";
-import type { Source } from "./source.ts";
+import { type Content, loadedOf, type Source } from "./source.ts";
 
 export interface OwnedGroupOptions extends Omit<CacheBounds, "missingMs"> {
   readonly name: string;
@@ -16,6 +16,8 @@ export interface OwnedGroupOptions extends Omit<CacheBounds, "missingMs"> {
   readonly index: number;
   /** Of a load by the source. */
   readonly timeoutMs: number;
+  /** Whether the source decides which values may be reused. */
+  readonly followCacheControl?: boolean;
 }
 
 /** How long it is remembered that the source does not have a key. */
@@ -28,9 +30,9 @@ export class OwnedGroup implements Group {
   readonly #source: Source;
   readonly #peers: Peers;
   readonly #tally: GroupTally;
-  readonly #cache: ReadThrough<Uint8Array>;
+  readonly #cache: ReadThrough<Content>;
   /** Loads by the source. Other nodes wait for these alone: two that take each other for the owner never wait in a circle. */
-  readonly #loads = new Loads<Loaded<Uint8Array>>();
+  readonly #loads = new Loads<Loaded<Content>>();
   readonly #hot = new HotKeys();
 
   constructor(options: OwnedGroupOptions, source: Source, peers: Peers, tally: GroupTally) {
@@ -55,7 +57,7 @@ export class OwnedGroup implements Group {
     }
     if (!isPeer) this.#tally.hits++;
     if (this.#cache.isDue(key, kept)) this.#cache.renew(key, () => (isPeer ? this.#loadHere(key) : this.#load(ask)));
-    return { value: kept.value, revision: 0, freshMs: isPeer ? Math.max(0, kept.freshUntilMs - performance.now()) : 0 };
+    return answerOf(kept.value, isPeer ? Math.max(0, kept.freshUntilMs - performance.now()) : 0);
   }
 
   forget(key: string): void {
@@ -72,50 +74,61 @@ export class OwnedGroup implements Group {
     const { key, isPeer, waitMs } = ask;
     const { value, keepMs = Number.POSITIVE_INFINITY } = isPeer
       ? await within(this.#loadHere(key), waitMs)
-      : await this.#cache.load(key, () => this.#load(ask), waitMs);
-    return { value, revision: 0, freshMs: Math.min(value === null ? missingMs : keepMs, this.#options.ttlMs, keepMs) };
+      : await this.#cache.load(
+          key,
+          () => this.#load(ask),
+          waitMs,
+          () => this.#loadAlone(ask),
+        );
+    return answerOf(value, Math.min(value === null ? missingMs : keepMs, this.#options.ttlMs, keepMs));
   }
 
   /** By the owner, or by the source when that is this node or does not answer. */
-  async #load(ask: CacheAsk): Promise<Loaded<Uint8Array>> {
+  async #load(ask: CacheAsk): Promise<Loaded<Content>> {
     const owner = this.#peers.ownerOf(ask.key);
     return (owner && (await this.#loadBy(owner, ask))) ?? (await this.#loadHere(ask.key));
   }
 
-  async #loadBy(owner: CacheMember, { key, authorization }: CacheAsk): Promise<Loaded<Uint8Array> | undefined> {
-    const { name: group, index: groupIndex, timeoutMs } = this.#options;
-    const owned = await this.#peers.load(owner, { group, groupIndex, key, authorization }, timeoutMs);
+  /** As `#load`, without waiting for another load at this node. */
+  async #loadAlone(ask: CacheAsk): Promise<Loaded<Content>> {
+    const owner = this.#peers.ownerOf(ask.key);
+    return (owner && (await this.#loadBy(owner, ask))) ?? (await this.#ask(ask.key));
+  }
+
+  async #loadBy(owner: CacheMember, { key, authorization }: CacheAsk): Promise<Loaded<Content> | undefined> {
+    const { name: group, index: groupIndex, timeoutMs, followCacheControl = false } = this.#options;
+    // The owner may wait for a load whose result it cannot share, and then load again.
+    const waitMs = followCacheControl ? 2 * timeoutMs : timeoutMs;
+    const owned = await this.#peers.load(owner, { group, groupIndex, key, authorization }, waitMs);
     if (owned === undefined) {
       this.#tally.peerErrors++;
       return undefined;
     }
     this.#tally.peerLoads++;
-    const { value, freshMs } = owned;
+    const { value, freshMs, metadata } = owned;
     const keepMs = this.#hot.isHot(key, performance.now()) ? Math.min(heldMs, freshMs) : 0;
-    return { value, bytes: value?.length ?? 0, keepMs };
+    return { ...loadedOf(value, metadata), keepMs, isSingleUse: followCacheControl && freshMs === 0 };
   }
 
-  #loadHere(key: string): Promise<Loaded<Uint8Array>> {
+  #loadHere(key: string): Promise<Loaded<Content>> {
     const underWay = this.#loads.get(key);
-    if (underWay !== undefined) this.#tally.deduplicatedLoads++;
-    return (
-      underWay ??
-      this.#loads.begin(
-        key,
-        () => this.#ask(key),
-        (loaded) => this.#cache.keep(key, loaded),
-      )
-    );
+    const load = (): Promise<Loaded<Content>> => this.#ask(key);
+    if (underWay === undefined) return this.#loads.begin(key, load, (loaded) => this.#cache.keep(key, loaded));
+    this.#tally.deduplicatedLoads++;
+    return join(underWay, load);
   }
 
-  async #ask(key: string): Promise<Loaded<Uint8Array>> {
+  async #ask(key: string): Promise<Loaded<Content>> {
     this.#tally.loads++;
     try {
-      const value = await this.#source.load(key);
-      return { value, bytes: value?.length ?? 0 };
+      return await this.#source.load(key);
     } catch (error) {
       this.#tally.loadErrors++;
       throw error;
     }
   }
+}
+
+function answerOf(content: Content | null, freshMs: number): CacheAnswer {
+  return { value: content?.bytes ?? null, revision: 0, freshMs, metadata: content };
 }

@@ -14,6 +14,7 @@ import { AwayMembers, type Sign } from "./away-members.ts";
 import { CallError, type HttpAnswer, type HttpCall, HttpCaller, keptConnections } from "./http-call.ts";
 import { escapedKey } from "./key.ts";
 import { credentialAdvice, isRejected, type PeerCredentialOptions, PeerCredentials } from "./peer-credentials.ts";
+import { defaultContentType, type Metadata } from "./source.ts";
 
 export interface CacheMember {
   readonly id: string;
@@ -56,6 +57,7 @@ export interface OwnedValue {
   readonly value: Uint8Array | null;
   /** How long that may be believed. */
   readonly freshMs: number;
+  readonly metadata?: Metadata;
 }
 
 interface MemberCall extends Pick<HttpCall, "method" | "path" | "timeoutMs" | "isWanted"> {
@@ -111,7 +113,7 @@ export class Peers {
     if (answer === undefined) return undefined;
     const { status, headers, body } = answer;
     const freshMs = Number(headers[freshField] ?? 0);
-    if (status === 200) return { value: body, freshMs };
+    if (status === 200) return { value: body, freshMs, metadata: metadataIn(answer) };
     const { code, detail } = problemIn(body);
     if (code === "KEY_NOT_FOUND") return { value: null, freshMs };
     if (code === "SOURCE_FAILED" || code === "TIMEOUT") throw new BalsaError(code, detail);
@@ -209,6 +211,16 @@ export class Peers {
     }
     throw new CallError("broken", `there is no way to ask ${httpAddr}`);
   }
+}
+
+/** Reads what the owner sends to any client. */
+function metadataIn({ headers }: HttpAnswer): Metadata {
+  const { age, "content-type": type, "cache-control": cacheControl } = headers;
+  return {
+    contentType: type === defaultContentType ? undefined : type,
+    createdAtMs: age === undefined ? undefined : performance.now() - Number(age) * 1000,
+    isPrivate: cacheControl === "no-store",
+  };
 }
 
 /** Whether the response to a DELETE shows that the member has nothing left to forget. */

@@ -4,9 +4,10 @@
  */
 
 import { isUtf8 } from "node:buffer";
+import type { Loaded } from "../../../cache/read-through.ts";
 import { BalsaError } from "../../../errors/balsa-error.ts";
 import { keyBytes } from "./key.ts";
-import { type Source, sourceFailed, sourceTooSlow } from "./source.ts";
+import { type Content, loadedOf, type Source, sourceFailed, sourceTooSlow } from "./source.ts";
 
 /** Null when there is no such key. Rejects when the function threw, and with TIMEOUT when it is late. */
 export type LoadFromProgram = (group: string, key: string, timeoutMs: number) => Promise<Uint8Array | null>;
@@ -23,11 +24,11 @@ export class ProgramSource implements Source {
   }
 
   /** The function is given text: a key that is none is not there. */
-  async load(key: string): Promise<Uint8Array | null> {
+  async load(key: string): Promise<Loaded<Content>> {
     const bytes = Buffer.from(keyBytes(key));
-    if (!isUtf8(bytes)) return null;
+    if (!isUtf8(bytes)) return loadedOf(null);
     try {
-      return await this.#load(this.#group, bytes.toString(), this.#timeoutMs);
+      return loadedOf(await this.#load(this.#group, bytes.toString(), this.#timeoutMs));
     } catch (error) {
       if (error instanceof BalsaError) throw sourceTooSlow(this.#timeoutMs);
       throw sourceFailed("the function of this group failed; the program's log says why");

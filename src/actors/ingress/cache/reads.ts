@@ -21,6 +21,7 @@ import {
   silenceMs,
   wholeGroupField,
 } from "./peers.ts";
+import { defaultContentType } from "./source.ts";
 
 const noParameters: readonly string[] = [];
 /** Less than the time after which another node passes over this one. */
@@ -169,7 +170,7 @@ export function noSuchGroup(name: string): BalsaError {
   return new BalsaError("NO_SUCH_GROUP", `no such group: ${name}`);
 }
 
-function answerValue(exchange: Exchange, isPeer: boolean, { value, revision, freshMs }: CacheAnswer): void {
+function answerValue(exchange: Exchange, isPeer: boolean, { value, revision, freshMs, metadata }: CacheAnswer): void {
   const fresh = isPeer ? [freshField, String(Math.floor(freshMs))] : [];
   if (value === null) {
     const headers = ["Cache-Control", "no-cache", ...revisionField(revision), ...fresh];
@@ -178,10 +179,12 @@ function answerValue(exchange: Exchange, isPeer: boolean, { value, revision, fre
   // A list in one piece, since most answers are made here.
   // biome-ignore format: a name and its value a line
   const headers = [
-    "Content-Type", "application/octet-stream",
+    "Content-Type", metadata?.contentType ?? defaultContentType,
     "Content-Length", String(value.length),
-    "Cache-Control", "no-cache",
+    "Cache-Control", metadata?.isPrivate === true ? "no-store" : "no-cache",
   ];
+  const createdAtMs = metadata?.createdAtMs;
+  if (createdAtMs !== undefined) headers.push("Age", String(Math.floor((performance.now() - createdAtMs) / 1000)));
   if (revision > 0) headers.push(...revisionField(revision));
   if (isPeer) headers.push(...fresh);
   exchange.sendWhole(200, headers, value);

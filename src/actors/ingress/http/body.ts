@@ -6,9 +6,9 @@
 import { BalsaError } from "../../../errors/balsa-error.ts";
 import type { ErrorCode } from "../../../errors/codes.ts";
 import type { ByteBudget } from "./byte-budget.ts";
+import { contentCodings } from "./content-coding.ts";
 import { type HttpRequest, isStreamed } from "./message.ts";
 
-const identity = /^\s*(?:identity\s*)?$/i;
 /** The one transfer coding that Node.js takes off. */
 const chunked = /^\s*chunked\s*$/i;
 /** After a refusal so much of a body is read and thrown away, so that the client reads the answer. */
@@ -25,7 +25,7 @@ export function announcesMore(request: HttpRequest, bytesMax: number): boolean {
  */
 export function requireIdentity({ headers }: HttpRequest): void {
   const encoding = headers["content-encoding"];
-  if (encoding !== undefined && !identity.test(encoding)) {
+  if (encoding !== undefined && contentCodings(encoding).length > 0) {
     throw new BalsaError("UNSUPPORTED_ENCODING", "bodies are taken as they are: Content-Encoding takes identity only");
   }
   const transfer = headers["transfer-encoding"];

@@ -156,6 +156,8 @@ export class Exchange {
     if (this.grant !== undefined && !this.isJudged && status < 400)
       throw new BalsaError("FORBIDDEN", "no right of the token covers this");
     this.answered = true;
+    // Any body may hold stored bytes: a browser must neither guess their type nor run them as a page of this node.
+    if (status !== 204) headers.push("X-Content-Type-Options", "nosniff", "Content-Security-Policy", "sandbox");
     const clusterId = this.clusterId?.() ?? null;
     if (clusterId !== null) headers.push("Balsa-Cluster-Id", clusterId);
     if (this.origin !== "") {

@@ -3,7 +3,7 @@
  * Writes that only later releases can read: refused until every member does (docs/formats.md, "Levels").
  */
 
-import { commandLevel, operationLevels } from "../../../codec/level.ts";
+import { commandLevel, groupOptionsLevel, operationLevel, operationLevels } from "../../../codec/level.ts";
 import type { Command } from "../../../kv/command.ts";
 import { levelOf } from "../../../raft/members/configuration.ts";
 import type { Configuration } from "../../../raft/types.ts";
@@ -13,6 +13,7 @@ import { type Refusal, refusal } from "../refusal.ts";
 const features: Readonly<Record<number, string>> = {
   [operationLevels.sessionOpen]: "write sessions",
   [operationLevels.setting]: "tokens and cache groups",
+  [groupOptionsLevel]: "cache groups with followCacheControl or passContentType",
 };
 
 /** Null for what the log may hold. `configuration` is the one that is applied here. */
@@ -23,7 +24,7 @@ export function levelRefusal(
   const level = levelOf(configuration);
   const needed = commandLevel(command);
   if (level >= needed) return null;
-  const isOperationTooNew = needed === operationLevels[command.operation.kind];
+  const isOperationTooNew = needed === operationLevel(command.operation);
   // The tokens came with a backup, and the new cluster has just begun.
   if (!isOperationTooNew && command.principal !== undefined)
     return refusal("TOO_STALE", `writes by token need level ${needed}, and the cluster is at level ${level}`);

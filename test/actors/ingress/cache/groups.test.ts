@@ -5,7 +5,7 @@
 
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { operationLevels } from "../../../../src/codec/level.ts";
+import { groupOptionsLevel, operationLevels } from "../../../../src/codec/level.ts";
 import { ask, problemOf, type Reply } from "../support/client.ts";
 import { FakeNode } from "../support/fake-node.ts";
 
@@ -90,6 +90,7 @@ describe("http: /cache", () => {
       [{ source, ttl: 30 }, "ttl"],
       [{ source, timeout: "61s" }, "timeout"],
       [{ source, staleWhileRevalidate: "1s" }, "ttl"],
+      [{ source, followCacheControl: "yes" }, "followCacheControl"],
       [{ source, tll: "1s" }, "tll"],
     ] as const) {
       const problem = problemOf(await put("g", body));
@@ -131,6 +132,23 @@ describe("http: /cache", () => {
       404,
       "tokens and cache groups need level 4 on all members, and the cluster is at level 3",
     ]);
+  });
+
+  it("accepts followCacheControl and passContentType from level 5 on", async () => {
+    const source = { origin: { url: "http://127.0.0.1:9/files/" } };
+    expect((await put("g", { source, followCacheControl: false, passContentType: false })).status).to.equal(201);
+    expect((await put("g", { source: { store: { prefix: '"passContentType":true' } } })).status).to.equal(204);
+    const replies = await Promise.all([
+      put("g", { source, followCacheControl: true }),
+      put("g", { source, passContentType: true }),
+    ]);
+    for (const reply of replies)
+      expect(problemOf(reply).detail).to.match(/passContentType need level 5 on all members/);
+    node.configuration = { ...node.configuration, level: groupOptionsLevel };
+    node.tellLeadership();
+    const options = { followCacheControl: true, passContentType: true };
+    expect((await put("g", { source, ...options })).status).to.equal(204);
+    expect(await json("/cache/g")).to.include(options);
   });
 
   it("counts in the metrics", async () => {

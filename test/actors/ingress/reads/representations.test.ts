@@ -120,6 +120,45 @@ describe("http: what of a key is answered", () => {
     expect((await read({ ...headers, accept: "application/x-ndjson" }, "GET", "/keys")).status).to.equal(200);
   });
 
+  it("is never sniffed or run by a browser, on the fast path and off it", async () => {
+    for (const connection of ["keep-alive", "close"]) {
+      for (const [path, headers] of [
+        ["/key/a", {}],
+        ["/key/a?level=stale", {}],
+        ["/key/a", { range: "bytes=1-" }],
+        ["/key/a", { accept: "application/json" }],
+        ["/keys", {}],
+        ["/keys", { accept: "application/x-ndjson" }],
+      ] as const) {
+        const reply = await read({ ...headers, connection }, "GET", path);
+        expect(reply.headers, path).to.include({
+          "x-content-type-options": "nosniff",
+          "content-security-policy": "sandbox",
+        });
+      }
+    }
+  });
+
+  it("is stored as sent if Content-Encoding names only a character set", async () => {
+    const put = async (coding: string): Promise<number> =>
+      (await ask(node.port, "PUT", "/key/a", { headers: { "content-encoding": coding }, body: coding })).status;
+    for (const coding of [
+      "utf-8",
+      "UTF8",
+      '"utf-8"',
+      "charset=utf-8",
+      "ISO-8859-1",
+      "us-ascii",
+      "identity, utf-8",
+      "none",
+    ]) {
+      expect(await put(coding), coding).to.equal(204);
+      expect((await read({})).body.toString()).to.equal(coding);
+    }
+    for (const coding of ["br", "deflate", "zstd", "base64", "aws-chunked", "utf-8, gzip"])
+      expect(await put(coding), coding).to.equal(415);
+  });
+
   it("is never what was compressed: a body with an encoding is refused", async () => {
     const bodies: readonly (readonly [method: string, path: string, body: string])[] = [
       ["PUT", "/key/a", "x"],

@@ -1,0 +1,27 @@
+/**
+ * @module
+ * Which codings a `Content-Encoding` header really names.
+ */
+
+/** Words for "not encoded", and the character sets that `TextDecoder` does not know. */
+const noCoding = /^(?:|identity|none|binary|[78]bit|utf[-_]?(?:8|16|32)(?:-?[bl]e)?|latin-1)$/;
+
+/**
+ * In lower case, in the order in which they were applied. Names of character sets are left out: senders often put them
+ * here by mistake, and they encode nothing.
+ */
+export function contentCodings(header: string | undefined): readonly string[] {
+  if (header === undefined) return [];
+  const names = header.toLowerCase().replaceAll('"', "").split(",");
+  return names.map((name) => name.trim().replace(/^charset=/, "")).filter((name) => !encodesNothing(name));
+}
+
+function encodesNothing(name: string): boolean {
+  if (noCoding.test(name)) return true;
+  try {
+    return new TextDecoder(name).encoding !== "";
+  } catch {
+    // The constructor throws for anything but the name of a character set.
+    return false;
+  }
+}
