@@ -3,20 +3,38 @@
  * `balsa cache` on a real node: what it prints, and its exit codes.
  */
 
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { type BalsaNode, startNode } from "../../src/cluster/index.ts";
+import { saveBackup } from "../../src/cluster/save-backup.ts";
+import { surveyBackup } from "../../src/storage/snapshot/backup-state.ts";
 import { runCli } from "./run-cli.ts";
 
 describe("balsa cache", () => {
   let node: BalsaNode;
+  let url = "";
+  let loads = 0;
+  const origin = createServer((_, response) =>
+    response.writeHead(200, { "cache-control": "no-store", "content-type": "text/plain" }).end(String(++loads)),
+  );
 
   before(async () => {
-    node = await startNode({ caches: { own: (key) => `${key}!` } });
+    await once(origin.listen(0, "127.0.0.1"), "listening");
+    url = `http://127.0.0.1:${(origin.address() as AddressInfo).port}/`;
+    node = await startNode({ cacheOrigins: [url], caches: { own: (key) => `${key}!` } });
     await node.ready();
   });
 
-  after(() => node.close());
+  after(async () => {
+    await node.close();
+    origin.close();
+  });
 
   async function run(...args: string[]): Promise<{ code: number | null; out: string; err: string }> {
     const { code, stdout, stderr } = await runCli(["cache", ...args], { env: { BALSA_ENDPOINTS: node.httpUrl } });
@@ -34,6 +52,24 @@ describe("balsa cache", () => {
     expect((await run("remove", "users")).out).to.equal("OK\n");
     const gone = await run("get", "users", "ann");
     expect([gone.code, gone.err]).to.deep.equal([1, "balsa: NO_SUCH_GROUP: no such group: users\n"]);
+  });
+
+  it("makes a group that uses the origin's headers, and whose backup needs level 5", async () => {
+    const directory = mkdtempSync(join(tmpdir(), "balsa-cache-"));
+    expect((await run("put", "web", "--origin", url, "--follow-cache-control", "--pass-content-type")).code).to.equal(
+      0,
+    );
+    try {
+      const web = node.client.cache("web");
+      expect([await web.getText("a"), await web.getText("a")]).to.deep.equal(["1", "2"]);
+      expect((await web.getWithType("a"))?.contentType).to.equal("text/plain");
+      const backup = join(directory, "backup");
+      await saveBackup(backup, () => node.client.snapshot());
+      expect((await surveyBackup(backup, false, () => undefined)).level).to.equal(5);
+    } finally {
+      rmSync(directory, { recursive: true });
+      await node.client.caches.delete("web");
+    }
   });
 
   it("forgets a key", async () => {
