@@ -5,6 +5,7 @@
 
 import { BalsaError } from "../errors/balsa-error.ts";
 import { type ErrorCode, isErrorCode } from "../errors/codes.ts";
+import { baseOf } from "./endpoints.ts";
 import type { Answer } from "./exchange.ts";
 
 export type JsonObject = Readonly<Record<string, unknown>>;
@@ -27,13 +28,32 @@ export function errorOf(answer: Answer): BalsaError {
   const problem: JsonObject = isObject(parsed) ? parsed : {};
   const { code, detail, title, outcome } = problem;
   const text = [detail, title].find((words) => typeof words === "string" && words !== "");
-  const words = typeof text === "string" ? inProgram(text) : `the node answered ${answer.status}`;
+  const plain = answer.status === 413 ? proxyLimit : `the node answered ${answer.status}`;
+  const words = typeof text === "string" ? inProgram(text) : plain;
   if (!isErrorCode(code)) return new BalsaError(codesOfProxies[answer.status] ?? "INTERNAL", words);
   return outcome === "unknown" ? new BalsaError(code, words, "unknown") : new BalsaError(code, words);
 }
 
 /** A proxy in front of the nodes refuses requests without a code, and hands them on to nobody then. */
-const codesOfProxies: Readonly<Record<number, ErrorCode>> = { 401: "UNAUTHENTICATED", 403: "FORBIDDEN" };
+const codesOfProxies: Readonly<Record<number, ErrorCode>> = {
+  401: "UNAUTHENTICATED",
+  403: "FORBIDDEN",
+  413: "VALUE_TOO_LARGE",
+};
+const proxyLimit = "a proxy responded 413: the request is larger than its limit";
+
+/**
+ * The error for a 502, 503 or 504 of a proxy that got no response from its node; undefined for any other response. The
+ * outcome is unknown: proxies send each of these also after they have forwarded the request.
+ */
+export function gatewayFailureOf({ status, body }: Answer, endpoint: URL): BalsaError | undefined {
+  if (status < 502 || status > 504) return undefined;
+  const problem = parseJson(body);
+  // The errors of a node have an outcome, also those whose code this client does not know.
+  if (isObject(problem) && (isErrorCode(problem["code"]) || "outcome" in problem)) return undefined;
+  const detail = `${baseOf(endpoint)}: a proxy responded ${status} in place of the node`;
+  return new BalsaError(status === 504 ? "TIMEOUT" : "CONNECTION_LOST", detail);
+}
 
 /** Nodes speak of the parts of a request, which a program has never seen. */
 function inProgram(words: string): string {

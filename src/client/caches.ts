@@ -77,7 +77,7 @@ export class CachedValues {
     return await about(method, key, async () => {
       checkKey(key);
       checkCallOptions(method, options);
-      const answer = await this.#link.get(cachePath(this.#group, key), options);
+      const answer = await this.#link.get(cachePath(this.#group, key), options, { waits: true });
       const contentType = answer.headers.get("content-type") ?? "application/octet-stream";
       if (answer.status === 200) return { value: answer.body, contentType };
       const error = errorOf(answer);
@@ -103,7 +103,7 @@ export class CachedValues {
       checkCallOptions("cache.forget", options);
       const { signal, timeoutMs } = options;
       const call = { method: "DELETE", path: cachePath(this.#group, key), repetition: idempotent } as const;
-      expectStatus(await this.#link.call({ ...call, signal, timeoutMs }), 204);
+      expectStatus(await this.#link.call({ ...call, signal, timeoutMs, waits: true }), 204);
     });
   }
 }

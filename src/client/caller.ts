@@ -5,12 +5,13 @@
 
 import { BalsaError } from "../errors/balsa-error.ts";
 import { messageOf } from "../errors/caught.ts";
-import { errorOf } from "./answer.ts";
+import { errorOf, gatewayFailureOf } from "./answer.ts";
 import {
   after,
   type Call,
   expectationFields,
   freshKey,
+  isPassing,
   mayRepeat,
   nameFields,
   type Repetition,
@@ -18,11 +19,11 @@ import {
 } from "./call.ts";
 import { OptionError } from "./check/option-error.ts";
 import { shown } from "./check/refusal.ts";
-import type { Endpoints } from "./endpoints.ts";
+import { baseOf, basicAuthorization, type Endpoints, hasCredentials } from "./endpoints.ts";
 import { type Answer, type Exchange, ExchangeError, exchange, type OpenAnswer, openExchange } from "./exchange.ts";
 import { ClusterTracker, type KnownCluster } from "./known-cluster.ts";
 import { Places } from "./places.ts";
-import { pause } from "./timer.ts";
+import { pause, startBackgroundTimer } from "./timer.ts";
 import type { Transport } from "./transport.ts";
 
 export interface CallerOptions {
@@ -43,6 +44,8 @@ const shareMsMin = 1_000;
 const redirectsMax = 3;
 /** Calls under way at once, each on a connection of its own. More of them store no more in a second. */
 const callsMax = 128;
+/** A call that waits by design counts towards `callsMax` only this long: what it waits for may be queued behind it. */
+const waitingCountsMs = 250;
 const pauseMsMin = 50;
 const pauseMsMax = 1_000;
 
@@ -62,6 +65,8 @@ export class Caller {
   readonly #credentials: Readonly<Record<string, string>>;
   readonly #closing = new AbortController();
   readonly #places = new Places(callsMax);
+  /** For calls that wait by design, so that no other call queues behind them. */
+  readonly #waitingPlaces = new Places(callsMax);
 
   constructor({ transport, endpoints, timeoutMs, roundsMax, token }: CallerOptions) {
     this.#transport = transport;
@@ -78,14 +83,23 @@ export class Caller {
   async call(call: Call): Promise<Answer> {
     const deadline = this.#deadlineOf(call);
     if (call.urgent === true) return await this.#run(call, deadline, exchange);
-    if (!this.#places.take() && !(await this.#places.wait(deadline - performance.now(), call.signal))) {
+    const waits = call.waits === true || (call.minRevision ?? 0) > 0;
+    const places = waits ? this.#waitingPlaces : this.#places;
+    if (!places.take() && !(await places.wait(deadline - performance.now(), call.signal))) {
       const detail = `no time was left to ask a node: ${callsMax} other calls of this client were under way`;
       throw new BalsaError("TIMEOUT", detail, "not-applied");
     }
+    let hasPlace = true;
+    const release = (): void => {
+      if (hasPlace) places.give();
+      hasPlace = false;
+    };
+    const timer = waits ? startBackgroundTimer(release, waitingCountsMs) : undefined;
     try {
       return await this.#run(call, deadline, exchange);
     } finally {
-      this.#places.give();
+      clearTimeout(timer);
+      release();
     }
   }
 
@@ -109,6 +123,7 @@ export class Caller {
     this.#closing.abort(new Error("this client is closed"));
     this.#transport.close();
     this.#places.open();
+    this.#waitingPlaces.open();
   }
 
   #deadlineOf({ timeoutMs = this.#timeoutMs }: Call): number {
@@ -194,8 +209,9 @@ export class Caller {
       if (error === undefined || !mayRepeat(call.repetition, error)) this.#endpoints.prefer(index);
       return { kind: "answered", answer, error };
     } catch (cause) {
-      if (cause instanceof BalsaError) return { kind: "failed", answer: undefined, error: cause };
-      throw cause;
+      if (!(cause instanceof BalsaError)) throw cause;
+      if (isPassing(cause)) this.#endpoints.avoid(index);
+      return { kind: "failed", answer: undefined, error: cause };
     }
   }
 
@@ -205,21 +221,33 @@ export class Caller {
     let { path } = call;
     for (let redirects = 0; ; redirects++) {
       const answer = await this.#ask(endpoint, { ...call, path }, times, send);
+      const failure = "body" in answer ? gatewayFailureOf(answer, endpoint) : undefined;
+      if (failure !== undefined) throw failure;
       const location = answer.status === 307 || answer.status === 308 ? answer.headers.get("location") : undefined;
       if (location === undefined) return answer;
-      const url = URL.canParse(location, endpoint.href) ? new URL(location, endpoint) : undefined;
-      if (url === undefined || !this.#endpoints.knows(url) || redirects === redirectsMax) {
-        throw new BalsaError("INTERNAL", `${endpoint.origin} redirects to ${location}, which is none of the endpoints`);
+      const target = this.#endpoints.redirectTarget(location, endpoint);
+      if (target === undefined || redirects === redirectsMax) {
+        throw new BalsaError(
+          "INTERNAL",
+          `${baseOf(endpoint)} redirects to ${location}, which is none of the endpoints`,
+        );
       }
-      endpoint = url;
-      path = location.replace(/^[a-z]+:\/\/[^/]*/i, "");
+      ({ endpoint, path } = target);
     }
+  }
+
+  #credentialsFor(
+    endpoint: URL,
+    { credentials = this.#credentials }: AuthorizedCall,
+  ): Readonly<Record<string, string>> {
+    if (hasCredentials(endpoint)) return { authorization: basicAuthorization(endpoint) };
+    return this.#endpoints.knows(endpoint) ? credentials : {};
   }
 
   async #ask<A>(endpoint: URL, call: AuthorizedCall, { shareMs, leftMs }: Times, send: Send<A>): Promise<A> {
     const { method, path, headers, body, repetition, signal, background } = call;
     signal?.throwIfAborted();
-    const credentials = this.#endpoints.knows(endpoint) ? (call.credentials ?? this.#credentials) : {};
+    const credentials = this.#credentialsFor(endpoint, call);
     const expected = expectationFields(call, this.clusters.current);
     const asked: Exchange = {
       method,
@@ -305,7 +333,7 @@ class Failures {
 }
 
 function uncertainty(cause: ExchangeError, endpoint: URL): BalsaError {
-  const detail = `${endpoint.origin}: ${cause.message}`;
+  const detail = `${baseOf(endpoint)}: ${cause.message}`;
   if (!cause.sent) return new BalsaError("UNREACHABLE", detail);
   return new BalsaError(cause.timedOut ? "TIMEOUT" : "CONNECTION_LOST", detail);
 }

@@ -5,18 +5,20 @@
 
 import { BalsaError } from "../errors/balsa-error.ts";
 import { isError } from "../errors/caught.ts";
+import { baseOf } from "./endpoints.ts";
 import { clusterIdHeader } from "./known-cluster.ts";
 import { type Transport, type TransportAnswer, TransportError, type TransportRequest, wordsOf } from "./transport.ts";
 
 export class FetchTransport implements Transport {
   readonly protocols = ["http:", "https:"] as const;
-  /** Origins that know `Balsa-Cluster-Id`. A node of an older release would fail a browser's preflight for it. */
-  readonly #originsWithId = new Set<string>();
+  /** Endpoints that know `Balsa-Cluster-Id`. A node of an older release would fail a browser's preflight for it. */
+  readonly #endpointsWithId = new Set<string>();
 
   async request(asked: TransportRequest): Promise<TransportAnswer> {
     const { method, endpoint, path, body, ending } = asked;
     const headers = { ...asked.headers };
-    if (!this.#originsWithId.has(endpoint.origin)) delete headers[clusterIdHeader];
+    const base = baseOf(endpoint);
+    if (!this.#endpointsWithId.has(base)) delete headers[clusterIdHeader];
     const aborting = new AbortController();
     ending.onEnd(() => aborting.abort(ending.reason));
     if (typeof fetch !== "function")
@@ -24,7 +26,7 @@ export class FetchTransport implements Transport {
         "BAD_REQUEST",
         "there is no fetch here; in Node.js, import balsa/client without the condition browser",
       );
-    const url = urlOf(endpoint, path);
+    const url = urlOf(base, path);
     // What a cache has is never newer than what the store has. A redirect is followed by the client, if at all.
     const options = { method, headers, signal: aborting.signal, redirect: "manual", ...cacheOption } as const;
     let response: Response;
@@ -34,9 +36,9 @@ export class FetchTransport implements Transport {
       throw failureOf(cause);
     }
     if (response.type === "opaqueredirect")
-      throw new BalsaError("INTERNAL", `${endpoint.origin} redirects, and a browser does not say where to`);
-    if (response.headers.has(clusterIdHeader)) this.#originsWithId.add(endpoint.origin);
-    else if (response.ok) this.#originsWithId.delete(endpoint.origin);
+      throw new BalsaError("INTERNAL", `${base} redirects, and a browser does not say where to`);
+    if (response.headers.has(clusterIdHeader)) this.#endpointsWithId.add(base);
+    else if (response.ok) this.#endpointsWithId.delete(base);
     return new FetchAnswer(response);
   }
 
@@ -107,13 +109,13 @@ const dots = /\/(?:\.|%2e){1,2}(?=\/|$)/i;
  * URLs drop segments of dots, escaped or not. So the slashes of such a key are escaped, which to a node is the same.
  * Throws a BalsaError `BAD_REQUEST` for the keys `.` and `..`, which have no slash.
  */
-function urlOf(endpoint: URL, target: string): string {
+function urlOf(base: string, target: string): string {
   const [path = "", query] = target.split("?", 2);
   const end = query === undefined ? "" : `?${query}`;
-  if (!dots.test(path)) return `${endpoint.origin}${path}${end}`;
+  if (!dots.test(path)) return `${base}${path}${end}`;
   const [, family = "", rest = ""] = /^(\/[^/]*\/)(.*)$/.exec(path) ?? [];
   if (!rest.includes("/")) throw new BalsaError("BAD_REQUEST", "fetch cannot ask for the keys . and ..");
-  return `${endpoint.origin}${family}${rest.replaceAll("/", "%2F")}${end}`;
+  return `${base}${family}${rest.replaceAll("/", "%2F")}${end}`;
 }
 
 /** How Node, Bun and Deno say that there never was a connection. Browsers do not tell. */

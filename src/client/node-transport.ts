@@ -9,7 +9,7 @@ import type { SecureContext } from "node:tls";
 import { BalsaError } from "../errors/balsa-error.ts";
 import { messageOf } from "../errors/caught.ts";
 import { fileErrorReason, shownPath } from "../errors/secret.ts";
-import { portOf } from "./endpoints.ts";
+import { portOf, prefixOf } from "./endpoints.ts";
 import { isTlsAnswer, refusesClient, tlsFailureOf } from "./tls-failure.ts";
 import type { TlsOptions } from "./tls-options.ts";
 import { type Transport, type TransportAnswer, TransportError, type TransportRequest, wordsOf } from "./transport.ts";
@@ -138,9 +138,9 @@ function send(asked: TransportRequest, agent: Agent): Promise<TransportAnswer> {
 function start({ endpoint, method, path, headers, body }: TransportRequest, agent: Agent): ClientRequest {
   const { protocol } = endpoint;
   const length = body === undefined ? {} : { "content-length": String(body.byteLength) };
-  const to = { protocol, host: hostOf(endpoint), port: portOf(endpoint) };
+  const to = { protocol, host: hostOf(endpoint), port: portOf(endpoint), path: `${prefixOf(endpoint)}${path}` };
   try {
-    return startRequest({ agent, ...to, path, method, headers: { ...headers, ...length } });
+    return startRequest({ agent, ...to, method, headers: { ...headers, ...length } });
   } catch (cause) {
     throw new BalsaError("BAD_REQUEST", `the request cannot be sent: ${String(cause)}`);
   }

@@ -8,7 +8,7 @@ import type { Ending } from "./ending.ts";
 export interface TransportRequest {
   readonly method: "GET" | "PUT" | "DELETE" | "POST" | "PATCH";
   readonly endpoint: URL;
-  /** With its query, escaped. It has to arrive as it is, segments of dots included. */
+  /** Below the endpoint's prefix, with its query, escaped. It has to arrive as it is, segments of dots included. */
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: Uint8Array | undefined;

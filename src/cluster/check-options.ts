@@ -5,6 +5,7 @@
  */
 
 import { isNodeId } from "../address/node-id.ts";
+import { hasCredentials } from "../client/endpoints.ts";
 import { StartError } from "../errors/balsa-error.ts";
 import { tlsModes } from "../tls/mode.ts";
 import { backupEveryMsMin } from "./backup-plan.ts";
@@ -107,7 +108,17 @@ export function checkNodeOptions(options: StartOptions): void {
   }
   checkTls("tls", options.tls, ["cert", "key"]);
   checkTls("peerTls", options.peerTls, ["cert", "key", "ca"]);
+  checkCredentials(options);
   checkData(options);
+}
+
+/** The `user:password@` of a URL is sent as Basic authentication, which a token would replace. */
+function checkCredentials({ begin, peers = [], nodeToken }: StartOptions): void {
+  const others = begin?.kind === "join" ? [begin.url, ...peers] : peers;
+  if (nodeToken === undefined || !others.some((url) => hasCredentials(new URL(url)))) return;
+  throw new StartError(
+    "a URL in begin or peers has user:password@, and nodeToken is given too; the Authorization header takes only one",
+  );
 }
 
 /** Throws a StartError; what `startNode` checks as well is left to it. */

@@ -30,7 +30,7 @@ function adviceOnConnection({ message }: BalsaError, endpoints: readonly URL[], 
     return "what answers there does not speak HTTP; use the --http address of a node, not its --raft address";
   }
   if (message.includes("authority that is not trusted")) return "--tls-ca names the file with that authority: ca.crt";
-  if (message.includes("speaks") || message.includes("certificate of")) return undefined;
+  if (["speaks", "certificate of", "a proxy responded"].some((words) => message.includes(words))) return undefined;
   if (message.includes("socket hang up") && endpoints.some(({ protocol }) => protocol === "http:"))
     return "if that node takes connections with TLS only, its endpoint begins with https://";
   const portless = endpoints.find(({ port }) => port === "");

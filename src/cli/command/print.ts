@@ -8,6 +8,7 @@ import type { JsonObject } from "../../client/answer.ts";
 import type { DeleteResult, KeyValue, PutResult } from "../../client/balsa-client.ts";
 import { base64Of } from "../../client/base64.ts";
 import { jsonField, textOf } from "../../client/bytes.ts";
+import { baseOf } from "../../client/endpoints.ts";
 import type { ListedMember, Member } from "../../client/members.ts";
 
 export type OutputFormat = "simple" | "table" | "json";
@@ -46,11 +47,11 @@ const statusColumns = ["id", "role", "term", "leader", "commitIndex", "appliedIn
 /** A line a node; `json` is an array of what the nodes answered, each with the endpoint that was asked. */
 export function printStatus(output: OutputFormat, answers: readonly NodeStatus[]): void {
   if (output === "json") {
-    printJson(answers.map(({ endpoint, status }) => ({ endpoint: endpoint.origin, ...status })));
+    printJson(answers.map(({ endpoint, status }) => ({ endpoint: baseOf(endpoint), ...status })));
     return;
   }
   const rows = answers.map(({ endpoint, status }) => [
-    endpoint.origin,
+    baseOf(endpoint),
     ...statusColumns.map((column) => cellOf(column, status[column])),
   ]);
   if (output === "table") printTable(["endpoint", ...statusColumns], rows);

@@ -9,6 +9,7 @@ import { isLoopback } from "../../address/loopback.ts";
 import { isNodeId } from "../../address/node-id.ts";
 import { isUnspecified } from "../../address/unspecified.ts";
 import { originUrl } from "../../cache/origin-url.ts";
+import { baseOf, hasCredentials } from "../../client/endpoints.ts";
 import { isClosedTo } from "../../cluster/addresses.ts";
 import { backupEveryMsMin } from "../../cluster/backup-plan.ts";
 import { nodeLimits } from "../../cluster/defaults.ts";
@@ -135,11 +136,16 @@ function beginOf(settings: Settings, data: string): Begin {
   );
 }
 
-/** Without its path, so that routes can be appended. */
+/** With its path prefix and without a final slash, so that routes can be appended. */
 function urlOf(flag: string, text: string): string {
   const url = URL.canParse(text) ? new URL(text) : undefined;
-  if (url?.protocol === "http:" || url?.protocol === "https:") return url.origin;
-  throw new UsageError(`${flag}: ${JSON.stringify(text)} is not a URL as http://127.0.0.1:8091`);
+  if (url?.protocol !== "http:" && url?.protocol !== "https:")
+    throw new UsageError(`${flag}: ${JSON.stringify(text)} is not a URL as http://127.0.0.1:8091`);
+  if (hasCredentials(url))
+    throw new UsageError(`${flag}: the URL cannot have user:password@; a node authenticates with --token-file`);
+  if (url.search !== "" || url.hash !== "")
+    throw new UsageError(`${flag}: the URL has a query or a fragment; only a path may follow the port`);
+  return baseOf(url);
 }
 
 function folderOf(text: string): string {
