@@ -3,8 +3,6 @@
  * Reads a backup file from its first byte to its last, a block at a time, and believes nothing that does not verify.
  */
 
-import { createHash, type Hash } from "node:crypto";
-import { type FileHandle, open } from "node:fs/promises";
 import { decodeUntrusted } from "../codec/codec.ts";
 import { CodecError } from "../codec/codec-error.ts";
 import { defaultCodecLimits } from "../codec/well-formed.ts";
@@ -25,6 +23,9 @@ import {
   lineBytesMax,
   payloadBytesMax,
 } from "./format.ts";
+import { type BackupFormatError, type BackupInput, type BackupStream, Source } from "./source.ts";
+
+export { BackupFormatError } from "./source.ts";
 
 const versions: readonly number[] = Object.values(formatVersions);
 
@@ -33,17 +34,10 @@ export type BackupBlock =
   | { readonly kind: "leases"; readonly leases: readonly BackupLease[] }
   | { readonly kind: "settings"; readonly settings: readonly PlainSetting[] };
 
-/** Thrown for a file that is no whole, undamaged backup of a format that this version knows: what is wrong, and where. */
-export class BackupFormatError extends Error {
-  constructor(path: string, what: string) {
-    super(`${path} ${what}`);
-    this.name = "BackupFormatError";
-  }
-}
-
 export class BackupFile {
   readonly header: BackupHeader;
-  readonly bytes: number;
+  /** Undefined for a pipe. */
+  readonly bytes: number | undefined;
   readonly #source: Source;
 
   private constructor(source: Source, header: BackupHeader) {
@@ -53,13 +47,12 @@ export class BackupFile {
   }
 
   /** Throws `BackupFormatError` for what does not begin as a backup, and the system's error for what cannot be read. */
-  static async open(path: string): Promise<BackupFile> {
-    const file = await open(path, "r");
+  static async open(input: BackupInput): Promise<BackupFile> {
+    const source = await Source.open(input);
     try {
-      const source = new Source(path, file, (await file.stat()).size);
       return new BackupFile(source, await readHeader(source));
     } catch (cause) {
-      await file.close();
+      await source.close();
       throw cause;
     }
   }
@@ -96,7 +89,7 @@ export class BackupFile {
             `counts ${String(keysMeant)} keys and ${String(leasesMeant)} leases, and ${keys} and ${leases} are there`,
           );
         if (!isBytes(digestMeant) || !digest.equals(digestMeant)) throw refuse("has another checksum of the whole");
-        if (source.offset < source.size)
+        if ((await source.peek(1)).byteLength > 0)
           throw source.refusal(`is damaged: bytes follow its end at byte ${source.offset}`);
         return { keys, leases };
       }
@@ -118,15 +111,15 @@ export interface WholeBackup extends BackupHeader, BackupTotals {
  * sound. Throws as `BackupFile.open` and `blocks`.
  */
 export async function readBackup(
-  path: string,
+  input: BackupInput,
   onBlock: (block: BackupBlock, file: BackupFile) => Promise<void> | void,
 ): Promise<WholeBackup> {
-  const file = await BackupFile.open(path);
+  const file = await BackupFile.open(input);
   try {
     const blocks = file.blocks();
     for (;;) {
       const { done, value } = await blocks.next();
-      if (done === true) return { ...file.header, ...value, bytes: file.bytes };
+      if (done === true) return { ...file.header, ...value, bytes: file.offset };
       await onBlock(value, file);
     }
   } finally {
@@ -134,60 +127,18 @@ export async function readBackup(
   }
 }
 
-/** What the file holds, in order, with a checksum over all that was taken. */
-class Source {
-  readonly size: number;
-  offset = 0;
-  readonly #path: string;
-  readonly #file: FileHandle;
-  readonly #whole: Hash = createHash("sha256");
-
-  constructor(path: string, file: FileHandle, size: number) {
-    this.#path = path;
-    this.#file = file;
-    this.size = size;
-  }
-
-  refusal(what: string): BackupFormatError {
-    return new BackupFormatError(this.#path, what);
-  }
-
-  digest(): Buffer {
-    return this.#whole.copy().digest();
-  }
-
-  /** `begun` is where that begins which the bytes are part of. */
-  async take(bytes: number, begun: number = this.offset): Promise<Buffer> {
-    const taken = await this.peek(bytes);
-    if (taken.byteLength < bytes) throw this.cutOff(begun);
-    this.offset += bytes;
-    this.#whole.update(taken);
-    return taken;
-  }
-
-  /** So many bytes or fewer, which stay to be taken. */
-  async peek(bytes: number): Promise<Buffer> {
-    const wanted = Math.min(bytes, this.size - this.offset);
-    const found = Buffer.allocUnsafe(wanted);
-    let filled = 0;
-    while (filled < wanted) {
-      const { bytesRead } = await this.#file.read(found, filled, wanted - filled, this.offset + filled);
-      if (bytesRead === 0) break;
-      filled += bytesRead;
+/** Verifies the backup while it passes each chunk to `write`. If it throws, what was written is no backup. */
+export async function copyBackup(
+  from: BackupStream,
+  write: (chunk: Uint8Array) => Promise<void>,
+): Promise<WholeBackup> {
+  async function* read(): AsyncGenerator<Uint8Array, void, void> {
+    for await (const chunk of from.read()) {
+      await write(chunk);
+      yield chunk;
     }
-    return found.subarray(0, filled);
   }
-
-  cutOff(begun: number): BackupFormatError {
-    const where = begun < this.size ? `, within what begins at byte ${begun}` : "";
-    return this.refusal(
-      `is not whole: it ends at byte ${this.size}${where}. It was cut off, as by a full disk or a broken connection`,
-    );
-  }
-
-  async close(): Promise<void> {
-    await this.#file.close();
-  }
+  return await readBackup({ ...from, read }, () => undefined);
 }
 
 async function readHeader(source: Source): Promise<BackupHeader> {

@@ -7,6 +7,7 @@
 
 import { existsSync } from "node:fs";
 import { mkdtemp, realpath, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { applyWholeLog } from "../actors/raft/whole-log.ts";
 import type { WholeBackup } from "../backup/backup-file.ts";
@@ -21,13 +22,13 @@ import { whileAtRest } from "./directory-claim.ts";
 import { readRecord } from "./heal/record.ts";
 import { type LogHere, withLogHere } from "./log-here.ts";
 import { withStoreHere } from "./recover/store-here.ts";
-import { saveBackup } from "./save-backup.ts";
+import { type BackupTarget, saveBackup } from "./save-backup.ts";
 
 export interface OfflineBackupOptions {
   /** The directory of a stopped node. */
   readonly data: string;
-  /** The file to write. The temporary copy of the directory lies beside it. */
-  readonly path: string;
+  /** Where to write. The copy of the directory lies beside a file, and in the temporary directory for a stream. */
+  readonly path: BackupTarget;
   readonly withTokens: boolean;
   readonly onBytes: (bytes: number) => void;
   readonly signal: AbortSignal;
@@ -47,8 +48,9 @@ const copiedParts = ["identity.json", "begun", "watermark", "log", "state", "sna
  */
 export async function saveOfflineBackup(options: OfflineBackupOptions): Promise<OfflineBackup> {
   const { data, path } = options;
-  const copy = await mkdtemp(`${path}.copy-`).catch((cause: unknown) => {
-    throw new StorageError(`cannot write ${path}: ${errorCode(cause)}`, { cause });
+  const beside = typeof path === "string" ? path : join(tmpdir(), "balsa");
+  const copy = await mkdtemp(`${beside}.copy-`).catch((cause: unknown) => {
+    throw new StorageError(`cannot write ${beside}: ${errorCode(cause)}`, { cause });
   });
   try {
     const recordedLoss = await whileAtRest(data, async (root) => {

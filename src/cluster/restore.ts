@@ -7,6 +7,7 @@ import { randomBytes } from "node:crypto";
 import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { BackupFile, WholeBackup } from "../backup/backup-file.ts";
+import type { BackupInput } from "../backup/source.ts";
 import { StartError } from "../errors/balsa-error.ts";
 import type { Configuration } from "../raft/types.ts";
 import {
@@ -27,8 +28,7 @@ import type { Revocations } from "./recover/revocations.ts";
 import { beginLogAfter } from "./restored-log.ts";
 
 export interface RestoreOptions {
-  /** Path of the backup. */
-  readonly backup: string;
+  readonly backup: BackupInput;
   /** The new node's directory: empty, or made here. */
   readonly data: string;
   readonly nodeId: string;

@@ -4,16 +4,18 @@
  */
 
 import type { WholeBackup } from "../../backup/backup-file.ts";
+import { type BackupInput, nameOfBackup } from "../../backup/source.ts";
 import type { Progress } from "./open-client.ts";
 import { type OutputFormat, print, printJson, printTable } from "./print.ts";
 
 /** How far a file has been read. */
 export function showShare(
   progress: Progress,
-  path: string,
-  file: { readonly offset: number; readonly bytes: number },
+  input: BackupInput,
+  { offset, bytes }: { readonly offset: number; readonly bytes: number | undefined },
 ): void {
-  progress.text = `verifying ${path}: ${Math.floor((100 * file.offset) / file.bytes)} % of ${sizeOf(file.bytes)}`;
+  const share = bytes === undefined ? sizeOf(offset) : `${Math.floor((100 * offset) / bytes)} % of ${sizeOf(bytes)}`;
+  progress.text = `verifying ${nameOfBackup(input)}: ${share}`;
 }
 
 type Fields = Readonly<Record<string, string | number>>;
@@ -25,10 +27,15 @@ export function fieldsOf({ clusterId, revision, time, keys, leases, bytes }: Who
 
 /** `simple` is one line, as `revision=7 keys=2`. */
 export function printFields(output: OutputFormat, fields: Fields): void {
-  const entries = Object.entries(fields);
   if (output === "json") printJson(fields);
-  else if (output === "table") printTable(Object.keys(fields), [entries.map(([, value]) => String(value))]);
-  else print(entries.map(([name, value]) => `${name}=${value}`).join(" "));
+  else if (output === "table") printTable(Object.keys(fields), [Object.values(fields).map(String)]);
+  else print(lineOf(fields));
+}
+
+export function lineOf(fields: Fields): string {
+  return Object.entries(fields)
+    .map(([name, value]) => `${name}=${value}`)
+    .join(" ");
 }
 
 export function sizeOf(bytes: number): string {

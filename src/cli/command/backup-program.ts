@@ -11,7 +11,7 @@ export type SnapshotCommandName = "save" | "inspect" | "restore";
 
 const saveHelp = `
 The file holds all keys and leases as of one revision, while writes go on. It is verified before it gets its name, and only
-its owner can read it.
+its owner can read it. With - as the file, the backup goes to stdout and its summary to stderr.
 
 With --data, it is made from the directory of a stopped node, which is not changed. It then holds all of that node's log: it
 may lack the cluster's last writes, and include writes with an unknown outcome. A temporary copy of the directory is made
@@ -27,7 +27,7 @@ Examples:
   balsa snapshot save backup.balsa --data ./data/n1`;
 
 const inspectHelp = `
-Reads the whole file, and fails (exit 1) when any of it is damaged or missing.
+Reads the whole file, and fails (exit 1) when any of it is damaged or missing. The file - is stdin.
 
 Example:
   balsa snapshot inspect backup.balsa`;
@@ -38,6 +38,8 @@ cluster. Other nodes join it on empty directories. It takes its first revision f
 Older revisions cannot be read. Conditions, watches, leases and fences of earlier clusters are not valid there.
 
 With --into, the keys are put into a running cluster. No keys may exist there under --prefix.
+
+The file - is stdin. A backup from stdin or a pipe is first copied to the temporary directory (TMPDIR).
 
 Examples:
   balsa snapshot restore backup.balsa --id n1 --data ./data/n1
@@ -53,11 +55,19 @@ Example:
   balsa export config/ > config.jsonl`;
 
 const importHelp = `
-Reads what balsa export prints: one JSON object per line, with key and value (or keyBase64 and valueBase64). Existing keys
-get the new value. Keys that had a lease are left out, because nothing would renew it.
+The format is detected from the content:
+  - what balsa export prints: one JSON object per line, with key and value (or keyBase64 and valueBase64)
+  - such objects indented or in an array, or one object of names and values
+  - the output of etcdctl get -w json, or of consul kv export
+  - a .env file
+
+Lines of JSON may have any total size. The other formats are limited to 64 MiB, and are validated before anything is stored.
+Existing keys get the new value. Keys that had a lease are left out, because nothing would renew it.
 
 Examples:
   balsa import config.jsonl
+  balsa import .env
+  etcdctl get "" --prefix -w json | balsa import
   balsa export --endpoints http://old:8091 | balsa import --endpoints http://new:8091`;
 
 /** `exit` is given the code of the command that runs. */
@@ -100,7 +110,7 @@ export function addBackupCommands(program: Command, exit: { code: number }): voi
     });
   const importing = program
     .command("import [file]")
-    .description("store keys from lines of JSON; by default from stdin");
+    .description("store keys from JSON, etcd, Consul or .env; by default from stdin");
   addSettings(importing.addOption(outputOption()), clientSettings)
     .addHelpText("after", importHelp)
     .action(async (file: string | undefined) => {

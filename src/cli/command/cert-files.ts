@@ -10,6 +10,7 @@ import { dirname, join } from "node:path";
 import { StartError } from "../../errors/balsa-error.ts";
 import { isError } from "../../errors/caught.ts";
 import type { KeyPair } from "../../tls/authority.ts";
+import { followLinks } from "./file-name.ts";
 
 export interface PairFiles {
   readonly cert: string;
@@ -43,12 +44,12 @@ export async function hostsIn(cert: string): Promise<readonly string[]> {
   return names.flatMap((name) => /^(?:DNS|IP Address):(.+)$/.exec(name)?.[1] ?? []);
 }
 
-/** Nobody but the owner may read the key, at no moment. Each file is replaced as a whole. */
+/** Nobody but the owner may read the key, at no moment. Each file is replaced as a whole; a link to it stays. */
 export async function writePair(files: PairFiles, { certificate, key }: KeyPair): Promise<void> {
   await mkdir(dirname(files.cert), { recursive: true });
   const parts = [
-    { path: files.key, text: key, mode: 0o600 },
-    { path: files.cert, text: certificate, mode: 0o644 },
+    { path: followLinks(files.key), text: key, mode: 0o600 },
+    { path: followLinks(files.cert), text: certificate, mode: 0o644 },
   ];
   const written: string[] = [];
   try {

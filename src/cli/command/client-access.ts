@@ -3,13 +3,14 @@
  * How a command reaches nodes with TLS, and who it says it is: certificates and a token, from files as people save them.
  */
 
-import { readFileSync } from "node:fs";
 import type { TlsOptions } from "../../client/tls-options.ts";
 import { StartError } from "../../errors/balsa-error.ts";
 import { messageOf } from "../../errors/caught.ts";
 import { fileErrorReason, shownPath } from "../../errors/secret.ts";
 import { isToken, tokenTextIn } from "../../tls/token-file.ts";
+import { isStream, readSmallFile } from "./file-name.ts";
 import { type Flags, type Settings, UsageError } from "./resolve.ts";
+import { pemSourceOf } from "./tls-flags.ts";
 import { tokenVariable } from "./variables.ts";
 
 /** Undefined when none of the settings is given. Throws a UsageError for files that cannot be used. */
@@ -20,9 +21,10 @@ export async function tlsOf(settings: Settings): Promise<TlsOptions | undefined>
   if (ca === undefined && cert === undefined) return undefined;
   const trusted = ca === undefined ? {} : { ca: await authoritiesIn(ca) };
   if (cert === undefined) return trusted;
+  const files = { cert: pemSourceOf(cert, "--tls-cert"), key: pemSourceOf(key ?? cert, "--tls-key") };
   const { inspectCredentials } = await import("../../tls/credentials.ts");
   try {
-    const { credentials, fault } = await inspectCredentials({ cert, key: key ?? cert }, ["client"]);
+    const { credentials, fault } = await inspectCredentials(files, ["client"]);
     // Only a warning: nodes serve a client without a valid certificate, too.
     if (fault !== undefined) process.stderr.write(`balsa: ${fault}\n`);
     return { ...trusted, ...credentials };
@@ -44,7 +46,9 @@ export function tokenOf(flags: Flags, settings: Settings): { readonly token?: st
   if (flags["tokenFile"] === undefined && typed !== "") return { token: checked(typed, tokenVariable) };
   const path = settings.text("token-file");
   if (path === undefined) return {};
-  return { token: checked(readFrom("--token-file", path, tokenTextIn), `--token-file: ${path}`), path };
+  const token = checked(readFrom("--token-file", path, tokenTextIn), `--token-file: ${path}`);
+  // A stream cannot be read again.
+  return isStream(path) ? { token } : { token, path };
 }
 
 /** Never shows what is there: it may be a secret, or a part of one. */
@@ -56,7 +60,7 @@ function checked(text: string, where: string): string {
 
 function readFrom<T>(flag: string, path: string, read: (bytes: Buffer) => T): T {
   try {
-    return read(readFileSync(path));
+    return read(readSmallFile(path, flag));
   } catch (cause) {
     const reason = fileErrorReason(cause);
     if (reason === undefined) throw new UsageError(`${flag}: ${path}: ${messageOf(cause)}`);

@@ -3,11 +3,14 @@
  * `balsa cluster`: reads its settings and hands over to the launcher.
  */
 
-import { resolve } from "node:path";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
 import { StartError } from "../../errors/balsa-error.ts";
 import { type LaunchOptions, launch } from "../../launch/launcher.ts";
 import { JsonLog, type LauncherLog, PrefixedLog } from "../../launch/launcher-log.ts";
 import { configPathOf, readSettings } from "./config-file.ts";
+import { isStream, readSmallFile } from "./file-name.ts";
 import { type Flags, UsageError } from "./resolve.ts";
 import { clusterSettings } from "./settings.ts";
 import { shellWord } from "./shell-word.ts";
@@ -29,7 +32,13 @@ export async function cluster(flags: Flags): Promise<number> {
   }
   const log = logOf(settings.text("log-format"));
   // The nodes get environment and config file as they are. With one certificate for clients, all of them have TLS.
-  const { tls } = tlsOptionsOf(readSettings(tlsSettings, flags), () => undefined);
+  const { tls, peerTls } = tlsOptionsOf(readSettings(tlsSettings, flags), () => undefined);
+  if (
+    Object.values({ ...tls })
+      .concat(Object.values({ ...peerTls }))
+      .some((source) => source instanceof Uint8Array)
+  )
+    throw new UsageError("the TLS files of a cluster cannot be stdin or pipes, because each node reads them");
   const isSecure = tls !== undefined && (tls.mode ?? "required") === "required";
   const data = settings.text("data") ?? "./data";
   return await launchOrExplain({
@@ -42,10 +51,20 @@ export async function cluster(flags: Flags): Promise<number> {
     logLevel: settings.text("log-level") ?? "info",
     logFormat: settings.text("log-format") ?? (process.stderr.isTTY ? "pretty" : "json"),
     log,
-    config: configPathOf(flags),
+    config: configForNodes(configPathOf(flags)),
     scheme: isSecure ? "https" : "http",
     curl: isSecure && typeof tls.ca === "string" ? `curl --cacert ${shellWord(tls.ca)}` : "curl",
   });
+}
+
+/** Each node reads the config file itself, so one from a stream is copied to a private file until this process exits. */
+function configForNodes(path: string | undefined): string | undefined {
+  if (path === undefined || !isStream(path)) return path;
+  const directory = mkdtempSync(join(tmpdir(), "balsa-config-"));
+  process.on("exit", () => rmSync(directory, { recursive: true, force: true }));
+  const copy = join(directory, "config.json");
+  writeFileSync(copy, readSmallFile(path, "--config"));
+  return copy;
 }
 
 /** Lines that are asked for as JSON are JSON whole; left to itself, each has the name of its node in front. */

@@ -6,12 +6,12 @@
  * it with a byte-order mark, in UTF-16 or with any line ends.
  */
 
-import { readFileSync } from "node:fs";
 import { messageOf } from "../../errors/caught.ts";
 import { parseJsonText } from "../../json/parse.ts";
 import { positionOf } from "../../json/place.ts";
 import { inspectNames } from "../../json/repeated-name.ts";
 import { decodeJsonText } from "../../json/text.ts";
+import { readSmallFile } from "./file-name.ts";
 import {
   type ConfigFile,
   type Flags,
@@ -54,7 +54,7 @@ function readConfigFile(path: string | undefined): ConfigFile | undefined {
 
 function bytesOf(path: string, refusal: (why: string) => UsageError): Uint8Array {
   try {
-    return readFileSync(path);
+    return readSmallFile(path, "--config");
   } catch (cause) {
     throw refusal(messageOf(cause));
   }

@@ -1,13 +1,16 @@
 /**
  * @module
- * `balsa export` and `balsa import`: keys and values as lines of JSON.
+ * `balsa export` and `balsa import`: keys and values as text files.
  */
 
-import { createReadStream, fchmodSync, fstatSync } from "node:fs";
-import { openModeWarning } from "../../backup/open-mode.ts";
+import { createReadStream } from "node:fs";
 import { isError } from "../../errors/caught.ts";
+import { adviceOnPattern } from "./advice.ts";
 import { printFields } from "./backup-print.ts";
-import { itemOfLine, LineError, linesIn } from "./import-line.ts";
+import { makePrivate } from "./backup-stream.ts";
+import { claimStdin, isStdin } from "./file-name.ts";
+import { readImport } from "./import-input.ts";
+import { ImportError } from "./import-line.ts";
 import { KeyLoader } from "./key-loader.ts";
 import { outputOf, tell, withClient } from "./open-client.ts";
 import { ItemPrinter } from "./print-items.ts";
@@ -16,7 +19,7 @@ import type { Flags } from "./resolve.ts";
 /** Gives the exit code. */
 export async function runExport(prefix: string, flags: Flags): Promise<number> {
   return await withClient(flags, false, async (client, progress) => {
-    protectStdout();
+    makePrivate(process.stdout.fd, "the export's file");
     const printer = new ItemPrinter("json", true);
     let count = 0;
     for await (const item of client.list({ prefix })) {
@@ -24,50 +27,47 @@ export async function runExport(prefix: string, flags: Flags): Promise<number> {
       count += 1;
       progress.text = `${count} keys so far`;
     }
+    if (count === 0) tell(noKeysMessage(prefix));
     return 0;
   });
 }
 
-/**
- * With `balsa export > file`, the shell creates the file, usually readable by all. An empty file is made private before any
- * data is written. One that has content keeps its mode, and gets a warning.
- */
-function protectStdout(): void {
-  const { fd } = process.stdout;
-  const stats = fstatSync(fd);
-  if (stats.isFile() && stats.size === 0) {
-    try {
-      fchmodSync(fd, stats.mode & 0o700);
-    } catch {
-      // The file belongs to another user, or its file system has no modes: the warning below reports that.
-    }
-  }
-  tell(openModeWarning("the export's file", fstatSync(fd)) ?? undefined);
+function noKeysMessage(prefix: string): string {
+  if (prefix === "") return "the cluster has no keys";
+  const advice = adviceOnPattern(prefix) ?? "the argument is a prefix, and the keys go to stdout: balsa export > FILE";
+  return `no key has the prefix ${JSON.stringify(prefix)}; ${advice}`;
 }
 
-/** Gives the exit code. Ends at the first line that cannot be read or put; what stands before it is put. */
+/** Gives the exit code. Lines of JSON are stored up to the first bad one; other formats are validated first. */
 export async function runImport(file: string | undefined, flags: Flags): Promise<number> {
+  const path = file === undefined || isStdin(file) ? undefined : file;
   return await withClient(flags, true, async (client, progress) => {
-    if (file === undefined && process.stdin.isTTY) tell("reading lines of JSON from stdin until its end (Ctrl-D)");
-    if (file === undefined) progress.text = "";
+    if (path === undefined) {
+      claimStdin("the keys");
+      if (process.stdin.isTTY) tell("reading lines of JSON from stdin until its end (Ctrl-D)");
+      progress.text = "";
+    }
     const loader = new KeyLoader(client, { onlyAbsent: false });
-    let [line, leftOut] = [0, 0];
+    const position = { line: 0 };
+    let leftOut = 0;
     try {
-      const source: AsyncIterable<Uint8Array> = file === undefined ? process.stdin : createReadStream(file);
-      for await (const text of linesIn(source)) {
-        line += 1;
-        const item = itemOfLine(text);
-        if (item?.hadLease === true) leftOut += 1;
-        else if (item !== undefined) await loader.add(item);
-        if (file !== undefined) progress.text = `${loader.loaded} keys so far`;
+      for await (const item of readImport(
+        path === undefined ? process.stdin : createReadStream(path),
+        position,
+        tell,
+      )) {
+        if (item.hadLease) leftOut += 1;
+        else await loader.add(item);
+        if (path !== undefined) progress.text = `${loader.loaded} keys so far`;
       }
       await loader.flush();
     } catch (cause) {
-      if (cause instanceof LineError) await loader.flush();
-      if (line > 0) tell(`stopped at line ${line}; keys stored before it: ${loader.loaded}`);
+      if (cause instanceof ImportError) await loader.flush();
       const why = whyOf(cause);
+      if (position.line > 0) tell(`stopped at line ${position.line}; keys stored before it: ${loader.loaded}`);
+      else if (why === undefined) tell(`stopped; keys stored so far: ${loader.loaded}`);
       if (why === undefined) throw cause;
-      tell(`${file ?? "stdin"}: ${why}`);
+      tell(`${path ?? "stdin"}: ${why}${position.line === 0 ? "; nothing was stored" : ""}`);
       return 1;
     }
     if (leftOut > 0) tell(`keys left out because they had a lease, which nothing would renew: ${leftOut}`);
@@ -77,6 +77,6 @@ export async function runImport(file: string | undefined, flags: Flags): Promise
 }
 
 function whyOf(cause: unknown): string | undefined {
-  if (cause instanceof LineError) return cause.message;
+  if (cause instanceof ImportError) return cause.message;
   return isError(cause) && "syscall" in cause ? cause.message : undefined;
 }

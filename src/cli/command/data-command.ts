@@ -9,6 +9,7 @@ import type { KeyRange, ReadOptions } from "../../client/range.ts";
 import { BalsaError } from "../../errors/balsa-error.ts";
 import { adviceOnPattern, adviceOnValue } from "./advice.ts";
 import { deletesEverything, mayDelete, mayGoOn } from "./confirm.ts";
+import { claimStdin, isStdin } from "./file-name.ts";
 import {
   advise,
   complain,
@@ -78,6 +79,7 @@ async function put(
   flags: Flags,
   progress: Progress,
 ): Promise<number> {
+  if (given === undefined) claimStdin("the value");
   const value = given ?? (await readStdin("the value", progress));
   if (given === undefined && value.length === 0) {
     tell(`no value was given, and stdin is empty: ${JSON.stringify(key)} gets an empty value`);
@@ -124,7 +126,9 @@ async function list(client: BalsaClient, range: KeyRange, flags: Flags, progress
 }
 
 async function txn(client: BalsaClient, given: string | undefined, flags: Flags, progress: Progress): Promise<number> {
-  const json = transactionText(given ?? (await readStdin("the transaction", progress)));
+  const fromStdin = given === undefined || isStdin(given);
+  if (fromStdin) claimStdin("the transaction");
+  const json = transactionText(fromStdin ? await readStdin("the transaction", progress) : given);
   const question = "This transaction may delete the whole store. Go on?";
   if (deletesEverything(JSON.parse(json)) && !(await mayGoOn(question, flags))) return 1;
   printTransaction(outputOf(flags), await client.txnJson(json));

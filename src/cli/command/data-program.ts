@@ -65,7 +65,7 @@ const shapes: Readonly<Record<DataCommandName, Shape>> = {
   },
   txn: {
     usage: "txn [json]",
-    description: "execute a transaction, as JSON; without one, read it from stdin",
+    description: "execute a transaction, as JSON; without one, or with -, read it from stdin",
     options: [yesOption()],
     example: `balsa txn '{"if":[{"key":"a","target":"version","op":"=","operand":0}],"then":[{"put":{"key":"a","value":"1"}}]}'`,
   },

@@ -6,34 +6,58 @@
 import { isUtf8 } from "node:buffer";
 import { bytesOf } from "../../client/bytes.ts";
 import { parseJsonText } from "../../json/parse.ts";
+import { quoteNumbers } from "../../json/scan.ts";
 import { wideEncodingOf } from "../../json/text.ts";
 import type { LoadedKey } from "./key-loader.ts";
 
-/** Says what is wrong with a line. */
-export class LineError extends Error {}
+/** Says what is wrong with the input. */
+export class ImportError extends Error {}
 
 export interface ImportedItem extends LoadedKey {
   /** Whether it went with a lease where it comes from. */
   readonly hadLease: boolean;
 }
 
-/** More than the largest value takes as JSON: what is longer is no such file. */
-const lineBytesMax = 64 * 1024 * 1024;
+/** For one line, and for a format that is read whole. More than the largest value takes as JSON. */
+export const importBytesMax: number = 64 * 1024 * 1024;
 const lineEnd = 10;
+
+export function tooLarge(what: string): ImportError {
+  return new ImportError(
+    `${what} is larger than ${importBytesMax / 2 ** 20} MiB: split it, or convert it to one line of JSON per key`,
+  );
+}
 
 /** UTF-16, as PowerShell saves what a program prints, becomes UTF-8; other bytes stay as they are. */
 async function* inUtf8(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
-  let decoder: InstanceType<typeof TextDecoder> | null | undefined;
-  for await (const chunk of chunks) {
+  let decoder: Decoder | null | undefined;
+  // A pipe may deliver the two bytes that show the encoding one by one.
+  let head: Uint8Array = new Uint8Array();
+  for await (let chunk of chunks) {
     if (decoder === undefined) {
-      const encoding = wideEncodingOf(chunk);
-      decoder = encoding === undefined ? null : new TextDecoder(encoding);
+      head = Buffer.concat([head, chunk]);
+      if (head.byteLength < 2) continue;
+      const encoding = wideEncodingOf(head);
+      decoder = encoding === undefined ? null : new TextDecoder(encoding, { fatal: true });
+      chunk = head;
     }
-    yield decoder === null ? chunk : Buffer.from(decoder.decode(chunk, { stream: true }));
+    yield decoder === null ? chunk : decodeWide(decoder, chunk);
+  }
+  if (decoder !== null) yield decoder === undefined ? head : decodeWide(decoder);
+}
+
+type Decoder = InstanceType<typeof TextDecoder>;
+
+/** Without a chunk, it checks the end of the input. */
+function decodeWide(decoder: Decoder, chunk?: Uint8Array): Uint8Array {
+  try {
+    return Buffer.from(decoder.decode(chunk, { stream: chunk !== undefined }));
+  } catch {
+    throw new ImportError("it looks like UTF-16, but holds half a character");
   }
 }
 
-/** Without their ends; the last one may lack its end. Throws a LineError. */
+/** Without their ends; the last one may lack its end. Throws an ImportError. */
 export async function* linesIn(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer, void, void> {
   let begun: Buffer[] = [];
   let bytes = 0;
@@ -47,41 +71,77 @@ export async function* linesIn(chunks: AsyncIterable<Uint8Array>): AsyncGenerato
     }
     begun.push(rest);
     bytes += rest.byteLength;
-    if (bytes > lineBytesMax) throw new LineError("it has no end: this is no file of lines");
+    if (bytes > importBytesMax) throw tooLarge("a line");
   }
   if (bytes > 0) yield Buffer.concat(begun);
 }
 
 /** What `balsa export` prints and `GET /keys` has beside them. */
 const ignored = ["createRevision", "modRevision", "version", "lease"];
-const known = ["key", "keyBase64", "value", "valueBase64", ...ignored];
+export const itemFields: readonly string[] = ["key", "keyBase64", "value", "valueBase64", ...ignored];
 
-/** Undefined for an empty line. Throws a LineError. */
+export type Fields = Readonly<Record<string, unknown>>;
+
+export function isFields(value: unknown): value is Fields {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+/** Undefined for an empty line. Throws an ImportError. */
 export function itemOfLine(line: Buffer): ImportedItem | undefined {
-  if (!isUtf8(line)) throw new LineError("it is not UTF-8");
+  if (!isUtf8(line)) throw new ImportError("it is not UTF-8");
   const text = line.toString().replace(/^\ufeff/, "");
   if (text.trim() === "") return undefined;
   const parsed = parseJsonText(text);
-  if (parsed.kind === "fault") throw new LineError(`not JSON, ${parsed.why.replace(/^line 1, /, "")}`);
+  if (parsed.kind === "fault") throw new ImportError(`not JSON, ${parsed.why.replace(/^line 1, /, "")}`);
   const { value } = parsed;
-  if (typeof value !== "object" || value === null || Array.isArray(value))
-    throw new LineError('not a JSON object, as {"key":"a","value":"1"}');
-  const fields: Readonly<Record<string, unknown>> = { ...value };
-  const unknown = Object.keys(fields).find((name) => !known.includes(name));
-  if (unknown !== undefined) throw new LineError(`the field ${JSON.stringify(unknown)} is unknown here`);
-  const key = bytesIn(fields, "key");
-  if (key.byteLength === 0) throw new LineError("the key is empty");
+  const hasNumber = isFields(value) && (typeof value["key"] === "number" || typeof value["value"] === "number");
+  return itemOf(hasNumber ? JSON.parse(quoteNumbers(text)) : value);
+}
+
+/** Reads an object as `balsa export` prints it. Throws an ImportError. */
+export function itemOf(value: unknown): ImportedItem {
+  const fields = knownFields(value, itemFields);
   const { lease } = fields;
+  const key = requireKey(bytesIn(fields, "key"));
   return { key, value: bytesIn(fields, "value"), hadLease: lease !== undefined && lease !== null };
 }
 
-function bytesIn(fields: Readonly<Record<string, unknown>>, name: "key" | "value"): Uint8Array {
+export function knownFields(value: unknown, known: readonly string[]): Fields {
+  if (!isFields(value)) throw new ImportError('not a JSON object, as {"key":"a","value":"1"}');
+  const unknown = Object.keys(value).find((name) => !known.includes(name));
+  if (unknown !== undefined) throw new ImportError(`the field ${JSON.stringify(unknown)} is unknown here`);
+  return value;
+}
+
+export function requireKey(key: Uint8Array): Uint8Array {
+  if (key.byteLength === 0) throw new ImportError("the key is empty");
+  return key;
+}
+
+function bytesIn(fields: Fields, name: "key" | "value"): Uint8Array {
   const [text, base64] = [fields[name], fields[`${name}Base64`]];
-  if (text !== undefined && base64 !== undefined) throw new LineError(`${name} and ${name}Base64 exclude each other`);
-  if (typeof text === "string") return bytesOf(text);
-  if (typeof base64 !== "string") throw new LineError(`it has no ${name}, which is a text, or ${name}Base64`);
-  const bytes = Buffer.from(base64, "base64");
-  // Decoding skips what is none.
-  if (bytes.toString("base64") !== base64) throw new LineError(`${name}Base64 is not base64`);
-  return bytes;
+  if (text !== undefined && base64 !== undefined) throw new ImportError(`${name} and ${name}Base64 exclude each other`);
+  if (base64 !== undefined) return decodeBase64(base64, `${name}Base64`);
+  if (text === undefined) throw new ImportError(`it has no ${name}, which is a text, or ${name}Base64`);
+  return scalarBytes(text, `the ${name}`);
+}
+
+/** Numbers arrive as strings, from `quoteNumbers`. */
+export function scalarBytes(value: unknown, name: string): Uint8Array {
+  if (typeof value === "string" || typeof value === "boolean") return bytesOf(String(value));
+  if (value === null)
+    throw new ImportError(`${name} is null, which could mean empty or absent: write "", or remove it`);
+  throw new ImportError(
+    `${name} is nested, which could mean one JSON value or several keys: write it as a string, or flatten it`,
+  );
+}
+
+export function isBase64(text: unknown): text is string {
+  // Decoding skips invalid characters.
+  return typeof text === "string" && Buffer.from(text, "base64").toString("base64") === text;
+}
+
+export function decodeBase64(text: unknown, name: string): Uint8Array {
+  if (!isBase64(text)) throw new ImportError(`${name} is not base64`);
+  return Buffer.from(text, "base64");
 }

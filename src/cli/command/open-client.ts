@@ -19,6 +19,7 @@ import { TokenFile } from "../../tls/token-file.ts";
 import { adviceOn } from "./advice.ts";
 import { tlsOf, tokenOf } from "./client-access.ts";
 import { readSettings } from "./config-file.ts";
+import { isStream } from "./file-name.ts";
 import type { OutputFormat } from "./print.ts";
 import { type Flags, flagAttribute, UsageError } from "./resolve.ts";
 import { variableOf } from "./setting.ts";
@@ -96,12 +97,17 @@ export async function openClient(flags: Flags, roundsMax = 2, door?: LocalDoor):
 
 /** For a command that is run: `balsa` in it asks the same cluster, and says the same of who it is. */
 export function clientVariables(flags: Flags): Readonly<Record<string, string>> {
-  const variables = readSettings(clientSettings, flags)
-    .chosen()
-    .flatMap(([name, value]) => {
-      const isTyped = flags[flagAttribute({ name })] !== undefined && name !== "timeout-ms";
-      return isTyped ? [[variableOf({ name }), String(value)]] : [];
-    });
+  const settings = readSettings(clientSettings, flags);
+  const variables = settings.chosen().flatMap(([name, value]) => {
+    const isTyped = flags[flagAttribute({ name })] !== undefined && name !== "timeout-ms";
+    return isTyped ? [[variableOf({ name }), String(value)]] : [];
+  });
+  const tokenFile = settings.text("token-file");
+  // A stream is used up, so the command gets the token itself.
+  if (tokenFile !== undefined && isStream(tokenFile)) {
+    const others = variables.filter(([name]) => name !== variableOf({ name: "token-file" }));
+    return { ...Object.fromEntries(others), [tokenVariable]: tokenOf(flags, settings).token ?? "" };
+  }
   // The file that was typed comes before a token in the environment.
   return { ...Object.fromEntries(variables), ...(flags["tokenFile"] === undefined ? {} : { [tokenVariable]: "" }) };
 }

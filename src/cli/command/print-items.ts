@@ -9,20 +9,7 @@ import type { Change } from "../../client/change.ts";
 import type { Item, KeyHead } from "../../client/item.ts";
 import type { GrantedLease, Lease } from "../../client/leases.ts";
 import { cellOfBytes, type OutputFormat, print, printJson, printTable } from "./print.ts";
-
-/** Waits for a slow reader; false when there is none any more. */
-async function write(chunk: Uint8Array | string): Promise<boolean> {
-  const { stdout } = process;
-  if (!stdout.writable) return false;
-  if (stdout.write(chunk)) return true;
-  return await new Promise((resolve) => {
-    const goOn = (): void => {
-      stdout.off("drain", goOn).off("close", goOn).off("error", goOn);
-      resolve(stdout.writable);
-    };
-    stdout.on("drain", goOn).on("close", goOn).on("error", goOn);
-  });
-}
+import { writeStdout } from "./stdout.ts";
 
 function lines(...parts: readonly Uint8Array[]): Uint8Array {
   return Buffer.concat(parts.flatMap((part) => [part, newLine]));
@@ -49,9 +36,9 @@ export class ItemPrinter {
 
   /** False when nobody reads any more. */
   async print(item: KeyHead | Item): Promise<boolean> {
-    if (this.#output === "json") return await write(`${JSON.stringify(itemJson(item))}\n`);
+    if (this.#output === "json") return await writeStdout(`${JSON.stringify(itemJson(item))}\n`);
     const parts = "value" in item ? [item.key, item.value] : [item.key];
-    if (this.#output === "simple") return await write(lines(...parts));
+    if (this.#output === "simple") return await writeStdout(lines(...parts));
     this.#rows.push([...parts.map(cellOfBytes), String(item.modRevision), String(item.version), item.lease ?? "-"]);
     return true;
   }
@@ -83,14 +70,14 @@ export class ChangePrinter {
   async print(change: Change): Promise<boolean> {
     const { kind, key, previous, revision } = change;
     const value = kind === "put" ? [change.item.value] : [];
-    if (this.#output === "json") return await write(`${JSON.stringify(changeJson(change))}\n`);
+    if (this.#output === "json") return await writeStdout(`${JSON.stringify(changeJson(change))}\n`);
     if (this.#output === "table") {
       if (!this.#headed) print("revision\tkind\tkey\tvalue");
       this.#headed = true;
-      return await write(`${[revision, kind, ...[key, ...value].map(cellOfBytes)].join("\t")}\n`);
+      return await writeStdout(`${[revision, kind, ...[key, ...value].map(cellOfBytes)].join("\t")}\n`);
     }
     const before = previous === undefined ? [] : [previous.key, previous.value];
-    return await write(lines(Buffer.from(kind.toUpperCase()), ...before, key, ...value));
+    return await writeStdout(lines(Buffer.from(kind.toUpperCase()), ...before, key, ...value));
   }
 }
 

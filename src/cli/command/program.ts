@@ -21,6 +21,7 @@ import { resolvePathArguments } from "./path-arguments.ts";
 import { type Flags, UsageError } from "./resolve.ts";
 import { addRunCommands, type Run } from "./run-program.ts";
 import { clientSettings, clusterSettings, doctorSettings, recoverSettings, serveSettings } from "./settings.ts";
+import { reportOutputErrors } from "./stdout.ts";
 import { addTokenCommands } from "./token-program.ts";
 import { misspeltVariables } from "./variables.ts";
 
@@ -52,7 +53,7 @@ Examples:
 
 /** Runs one command and leaves its exit code in `process.exitCode`; a command that ends the process does it itself. */
 export async function run(typed: readonly string[]): Promise<void> {
-  ignoreBrokenPipes();
+  reportOutputErrors();
   keepSecretsOffStderr();
   try {
     const run: Run = { code: 0 };
@@ -71,15 +72,6 @@ export async function run(typed: readonly string[]): Promise<void> {
     process.exitCode = run.code;
   } catch (cause) {
     process.exitCode = explain(cause);
-  }
-}
-
-/** A reader that went away (`balsa get a | head -c 1`), or a terminal that was closed, is no reason to crash. */
-function ignoreBrokenPipes(): void {
-  for (const stream of [process.stdout, process.stderr]) {
-    stream.on("error", (error: NodeJS.ErrnoException) => {
-      if (error.code !== "EPIPE" && error.code !== "EIO") throw error;
-    });
   }
 }
 

@@ -4,6 +4,7 @@
  */
 
 import { BackupFormatError, readBackup } from "../../backup/backup-file.ts";
+import type { BackupInput } from "../../backup/source.ts";
 import { textOf } from "../../client/bytes.ts";
 import { printFields, showShare } from "./backup-print.ts";
 import { KeyLoader } from "./key-loader.ts";
@@ -14,12 +15,12 @@ import type { Flags } from "./resolve.ts";
  * Verifies the whole file first. Nothing may be under the prefix, so that nothing is overwritten, and what was begun can be
  * deleted with it. A key that had a lease gets the time to live of that, for itself.
  */
-export async function restoreInto(path: string, flags: Flags, prefix: string): Promise<number> {
+export async function restoreInto(input: BackupInput, flags: Flags, prefix: string): Promise<number> {
   return await withClient(flags, true, async (client, progress) => {
     const waiting = progress.text;
     const ttls = new Map<number, number>();
-    const { revision, keys } = await readBackup(path, (block, file) => {
-      showShare(progress, path, file);
+    const { revision, keys } = await readBackup(input, (block, file) => {
+      showShare(progress, input, file);
       if (block.kind === "leases") for (const { leaseId, ttlMs } of block.leases) ttls.set(leaseId, ttlMs);
     });
     progress.text = waiting;
@@ -33,7 +34,7 @@ export async function restoreInto(path: string, flags: Flags, prefix: string): P
     }
     const loader = new KeyLoader(client, { onlyAbsent: true });
     try {
-      await load(path, loader, { start: Buffer.from(prefix), ttls }, () => {
+      await load(input, loader, { start: Buffer.from(prefix), ttls }, () => {
         progress.text = `putting keys: ${loader.loaded} of ${keys}`;
       });
     } catch (cause) {
@@ -52,12 +53,17 @@ interface Placing {
   readonly ttls: ReadonlyMap<number, number>;
 }
 
-async function load(path: string, loader: KeyLoader, { start, ttls }: Placing, onBlock: () => void): Promise<void> {
-  await readBackup(path, async (block) => {
+async function load(
+  input: BackupInput,
+  loader: KeyLoader,
+  { start, ttls }: Placing,
+  onBlock: () => void,
+): Promise<void> {
+  await readBackup(input, async (block) => {
     if (block.kind !== "keys") return;
     for (const { key, value, leaseId } of block.keys) {
       const ttlMs = leaseId === 0 ? undefined : ttls.get(leaseId);
-      if (leaseId !== 0 && ttlMs === undefined) throw new BackupFormatError(path, "is damaged: it lacks a lease");
+      if (leaseId !== 0 && ttlMs === undefined) throw new BackupFormatError(input, "is damaged: it lacks a lease");
       await loader.add({ key: Buffer.concat([start, key]), value, ttlMs });
     }
     onBlock();

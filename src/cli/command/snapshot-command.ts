@@ -7,12 +7,15 @@ import { statSync } from "node:fs";
 import { isNodeId } from "../../address/node-id.ts";
 import { BackupFormatError, readBackup, type WholeBackup } from "../../backup/backup-file.ts";
 import { openModeWarning } from "../../backup/open-mode.ts";
+import type { BackupTarget } from "../../cluster/save-backup.ts";
 import { StorageError } from "../../errors/balsa-error.ts";
 import { isError } from "../../errors/caught.ts";
 import { withProgress } from "../../launch/progress.ts";
-import { fieldsOf, printFields, showShare, sizeOf } from "./backup-print.ts";
+import { fieldsOf, lineOf, printFields, showShare, sizeOf } from "./backup-print.ts";
 import type { SnapshotCommandName } from "./backup-program.ts";
+import { backupInputOf, isStdout, StdoutFailure, withBackupTarget, withRereadableBackup } from "./backup-stream.ts";
 import { readSettings } from "./config-file.ts";
+import { isStream } from "./file-name.ts";
 import { levelOf, outputOf, type Progress, tell, textFlag, untilInterrupted, withClient } from "./open-client.ts";
 import { type Flags, UsageError } from "./resolve.ts";
 import { restoreInto } from "./restore-into.ts";
@@ -26,13 +29,14 @@ export async function runSnapshotCommand(name: SnapshotCommandName, file: string
   try {
     switch (name) {
       case "save":
-        return await save(file, flags);
+        return await withBackupTarget(file, (target) => save(file, target, flags));
       case "inspect":
         return warnIfOpen(file, await inspect(file, flags));
       case "restore":
         return warnIfOpen(file, await restore(file, flags));
     }
   } catch (cause) {
+    if (cause instanceof StdoutFailure) return 1;
     const why = whyOf(cause);
     if (why === undefined) throw cause;
     tell(why);
@@ -40,7 +44,7 @@ export async function runSnapshotCommand(name: SnapshotCommandName, file: string
   }
 }
 
-async function save(path: string, flags: Flags): Promise<number> {
+async function save(path: string, target: BackupTarget, flags: Flags): Promise<number> {
   const withTokens = flags["withTokens"] === true;
   // Only the flag counts: BALSA_DATA or a config file may describe a node that runs.
   const data = textFlag(flags, "data");
@@ -48,45 +52,62 @@ async function save(path: string, flags: Flags): Promise<number> {
   if (data === undefined) {
     return await withClient(flags, false, async (client, progress) => {
       const { saveBackup } = await import("../../cluster/save-backup.ts");
-      return await saveAndPrint(path, flags, progress, (signal, onBytes) =>
-        saveBackup(path, () => client.snapshot({ signal, level: levelOf(flags), tokens: withTokens }), onBytes),
+      // A stream leaves nothing to clean up, and its reader may block a write: a signal ends the process at once.
+      const signal = typeof target === "string" ? untilInterrupted() : undefined;
+      return await saveAndPrint({ path, target, signal }, flags, progress, (onBytes) =>
+        saveBackup(target, () => client.snapshot({ signal, level: levelOf(flags), tokens: withTokens }), onBytes),
       );
     });
   }
   const { saveOfflineBackup } = await import("../../cluster/offline-backup.ts");
   const progress = { text: `reading ${data}` };
-  const write: WriteBackup = async (signal, onBytes) => {
-    const saved = await saveOfflineBackup({ data, path, withTokens, onBytes, signal });
+  const signal = untilInterrupted();
+  const write: WriteBackup = async (onBytes) => {
+    const saved = await saveOfflineBackup({ data, path: target, withTokens, onBytes, signal });
     if (saved.loss !== null) tell(`the backup may lack writes that this node acknowledged: ${saved.loss}`);
     return saved;
   };
   return await withProgress(
     () => progress.text,
-    () => saveAndPrint(path, flags, progress, write),
+    () => saveAndPrint({ path, target, signal }, flags, progress, write),
   );
 }
 
-type WriteBackup = (signal: AbortSignal, onBytes: (bytes: number) => void) => Promise<WholeBackup>;
+type WriteBackup = (onBytes: (bytes: number) => void) => Promise<WholeBackup>;
+
+interface Saving {
+  /** As it was typed. */
+  readonly path: string;
+  readonly target: BackupTarget;
+  readonly signal: AbortSignal | undefined;
+}
 
 /** Ctrl-C leaves no part of a file behind. */
-async function saveAndPrint(path: string, flags: Flags, progress: Progress, write: WriteBackup): Promise<number> {
-  const signal = untilInterrupted();
+async function saveAndPrint(
+  { path, target, signal }: Saving,
+  flags: Flags,
+  progress: Progress,
+  write: WriteBackup,
+): Promise<number> {
   try {
-    const saved = await write(signal, (bytes) => {
+    const saved = await write((bytes) => {
       progress.text = `saving ${path}: ${sizeOf(bytes)}`;
     });
-    printFields(outputOf(flags), fieldsOf(saved));
+    if (!isStdout(path)) printFields(outputOf(flags), fieldsOf(saved));
+    else if (outputOf(flags) === "json") process.stderr.write(`${JSON.stringify(fieldsOf(saved))}\n`);
+    else tell(lineOf(fieldsOf(saved)));
     return 0;
   } catch (cause) {
-    if (!signal.aborted) throw cause;
-    tell("interrupted: nothing was saved");
+    if (signal?.aborted !== true) throw cause;
+    tell(`interrupted: ${typeof target === "string" ? "nothing was saved" : "the backup is incomplete"}`);
     return 1;
   }
 }
 
 async function inspect(path: string, flags: Flags): Promise<number> {
   const progress = { text: `reading ${path}` };
-  const read = (): Promise<WholeBackup> => readBackup(path, (_, file) => showShare(progress, path, file));
+  const input = backupInputOf(path);
+  const read = (): Promise<WholeBackup> => readBackup(input, (_, file) => showShare(progress, input, file));
   printFields(outputOf(flags), fieldsOf(await withProgress(() => progress.text, read)));
   return 0;
 }
@@ -99,7 +120,9 @@ async function restore(path: string, flags: Flags): Promise<number> {
       throw new UsageError("--into cannot be used with --data or --id, because that cluster is running already");
     if (flags["withTokens"] !== undefined)
       throw new UsageError("--with-tokens cannot be used with --into: tokens belong to a cluster");
-    return await restoreInto(path, { ...flags, endpoints: [into] }, prefix ?? "");
+    return await withRereadableBackup(path, (input) =>
+      restoreInto(input, { ...flags, endpoints: [into] }, prefix ?? ""),
+    );
   }
   if (prefix !== undefined)
     throw new UsageError("--prefix works only with --into; a new cluster keeps the keys as they are");
@@ -111,13 +134,15 @@ async function restore(path: string, flags: Flags): Promise<number> {
   const restored = await withProgress(
     () => progress.text,
     () =>
-      restoreCluster({
-        ...{ backup: path, data, nodeId, withTokens: flags["withTokens"] === true },
-        onRead: (file) => showShare(progress, path, file),
-        onVerified: () => {
-          progress.text = `${path} is whole; writing ${data}`;
-        },
-      }),
+      withRereadableBackup(path, (backup) =>
+        restoreCluster({
+          ...{ backup, data, nodeId, withTokens: flags["withTokens"] === true },
+          onRead: (file) => showShare(progress, backup, file),
+          onVerified: () => {
+            progress.text = `${path} is whole; writing ${data}`;
+          },
+        }),
+      ),
   );
   const { newClusterId, newRevision, keys, leases } = restored;
   printFields(outputOf(flags), { clusterId: newClusterId, revision: newRevision, keys, leases });
@@ -147,7 +172,7 @@ function tokenWarning(tokens: number, withTokens: boolean, data: string): string
 
 /** Returns `code`. A command that failed prints only its error. */
 function warnIfOpen(path: string, code: number): number {
-  if (code === 0) tell(openModeWarning(`the backup ${path}`, statSync(path)) ?? undefined);
+  if (code === 0 && !isStream(path)) tell(openModeWarning(`the backup ${path}`, statSync(path)) ?? undefined);
   return code;
 }
 

@@ -5,8 +5,10 @@
 
 import type { NodeOptions } from "../../cluster/options.ts";
 import type { TlsOptions } from "../../cluster/tls-options.ts";
+import { messageOf } from "../../errors/caught.ts";
 import { tlsModes } from "../../tls/mode.ts";
-import { pathOf } from "../../tls/source.ts";
+import { type PemSource, pathOf } from "../../tls/source.ts";
+import { isStream, readSmallFile } from "./file-name.ts";
 import { type Settings, UsageError } from "./resolve.ts";
 
 /** Of clients, and of other nodes: how the names of its settings begin. */
@@ -48,8 +50,19 @@ function optionsOf(settings: Settings, port: Port): TlsOptions | undefined {
 }
 
 /** A key in a variable is shown by whatever lists those. */
-function fileOf(settings: Settings, name: string): string | undefined {
+function fileOf(settings: Settings, name: string): PemSource | undefined {
   const text = settings.text(name);
-  if (text === undefined || pathOf(text) !== undefined) return text;
+  if (text === undefined) return undefined;
+  if (pathOf(text) !== undefined) return pemSourceOf(text, `--${name}`);
   throw new UsageError(`--${name} takes the path of a file, and was given what such a file holds`);
+}
+
+/** A file stays a path, so that it is read again when it is replaced. A stream becomes its content. */
+export function pemSourceOf(path: string, flag: string): PemSource {
+  if (!isStream(path)) return path;
+  try {
+    return readSmallFile(path, flag);
+  } catch (cause) {
+    throw new UsageError(`${flag}: ${path}: ${messageOf(cause)}`);
+  }
 }

@@ -17,6 +17,7 @@ import {
   type WholeBackup,
 } from "../../backup/backup-file.ts";
 import type { BackupHeader, BackupKey, BackupLease, BackupTotals } from "../../backup/format.ts";
+import type { BackupInput } from "../../backup/source.ts";
 import { encode } from "../../codec/codec.ts";
 import { operationLevels, settingLevel } from "../../codec/level.ts";
 import { attachmentKey, currentKey, dueKey, leaseKey } from "../../kv/keys.ts";
@@ -87,7 +88,7 @@ class Renumbering {
 
 /** What the whole file says of the state in it. */
 export interface SurveyedBackup {
-  readonly path: string;
+  readonly input: BackupInput;
   readonly whole: WholeBackup;
   /** Where the new state stands: at a revision of which nothing before can be asked for. */
   readonly meta: StateMeta;
@@ -105,15 +106,15 @@ export interface SurveyedBackup {
  * if the clock is behind it.
  */
 export async function surveyBackup(
-  path: string,
+  input: BackupInput,
   withTokens: boolean,
   onRead: (file: BackupFile) => void,
 ): Promise<SurveyedBackup> {
   const nowMs = Date.now();
-  const renumbering = new Renumbering(await readBackupHeader(path), nowMs);
+  const renumbering = new Renumbering(await readBackupHeader(input), nowMs);
   const found: PlainSetting[] = [];
   let stateHash = 0;
-  const whole = await readBackup(path, (block, file) => {
+  const whole = await readBackup(input, (block, file) => {
     onRead(file);
     if (block.kind === "leases") for (const { leaseId } of block.leases) renumbering.lease(leaseId);
     else if (block.kind === "settings") found.push(...block.settings);
@@ -129,17 +130,17 @@ export async function surveyBackup(
     }
   });
   if (renumbering.leaseCount !== whole.leases)
-    throw new BackupFormatError(path, "is damaged: it lacks leases of its keys");
+    throw new BackupFormatError(input, "is damaged: it lacks leases of its keys");
   // Only now is the header verified: a damaged revision must not be reported as a wrong clock.
   requireClockAbove(whole, nowMs);
   const settings = found.filter(({ space }) => withTokens || space !== "tokens");
   const tokens = found.filter(({ space }) => space === "tokens").length;
   const level = Math.max(operationLevels.put, ...settings.map(settingLevel));
-  return { path, whole, meta: metaOf(whole, renumbering, stateHash), renumbering, settings, tokens, level };
+  return { input, whole, meta: metaOf(whole, renumbering, stateHash), renumbering, settings, tokens, level };
 }
 
-async function readBackupHeader(path: string): Promise<BackupHeader> {
-  const file = await BackupFile.open(path);
+async function readBackupHeader(input: BackupInput): Promise<BackupHeader> {
+  const file = await BackupFile.open(input);
   await file.close();
   return file.header;
 }
@@ -160,7 +161,7 @@ export async function restoreAsSnapshot(
     configuration,
   };
   const header: SnapshotHeader = { metadata, meta };
-  const file = await BackupFile.open(survey.path);
+  const file = await BackupFile.open(survey.input);
   try {
     const path = snapshots.makingPath(id);
     await writeSnapshot(path, header, new RestoredRows(file, survey, configuration), jobs, () => false);

@@ -1,0 +1,44 @@
+/**
+ * @module
+ * What `JSON.parse` cannot do: read several documents from one text, and keep the digits of numbers.
+ */
+
+/** Every bracket, brace and number outside of strings, with its offset. */
+function* marksIn(text: string): Generator<{ readonly mark: string; readonly at: number }, void, void> {
+  const pattern = /["{}[\]]|-?\d[\d.eE+-]*/g;
+  for (let found = pattern.exec(text); found !== null; found = pattern.exec(text)) {
+    if (found[0] !== '"') {
+      yield { mark: found[0], at: found.index };
+      continue;
+    }
+    let end = found.index + 1;
+    while (end < text.length && text[end] !== '"') end += text[end] === "\\" ? 2 : 1;
+    pattern.lastIndex = end + 1;
+  }
+}
+
+/** Splits the text after each top-level object or array. The parts are not validated. */
+export function* documentsIn(text: string): Generator<{ readonly text: string; readonly at: number }, void, void> {
+  let [start, depth] = [0, 0];
+  for (const { mark, at } of marksIn(text)) {
+    if (mark === "{" || mark === "[") depth += 1;
+    if (mark !== "}" && mark !== "]") continue;
+    depth -= 1;
+    if (depth > 0) continue;
+    yield { text: text.slice(start, at + 1), at: start };
+    [start, depth] = [at + 1, 0];
+  }
+  if (text.slice(start).trim() !== "") yield { text: text.slice(start), at: start };
+}
+
+/** Turns the numbers of valid JSON into strings, so that `1.10` and 64-bit integers are parsed as they were written. */
+export function quoteNumbers(json: string): string {
+  const parts: string[] = [];
+  let copied = 0;
+  for (const { mark, at } of marksIn(json)) {
+    if ("{}[]".includes(mark)) continue;
+    parts.push(json.slice(copied, at), `"${mark}"`);
+    copied = at + mark.length;
+  }
+  return parts.join("") + json.slice(copied);
+}
