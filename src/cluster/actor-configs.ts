@@ -32,6 +32,7 @@ export interface NodeMakings {
   readonly seed: number;
   readonly localTokenHash: Uint8Array;
   readonly hasProgram: boolean;
+  readonly nodeTokenFile?: string | undefined;
   readonly connections: ConnectionBounds;
   readonly calls: NodeCalls;
   readonly credentials: NodeCredentials;
@@ -107,6 +108,7 @@ function ingressConfig(makings: NodeMakings): IngressConfig {
     localTokenHash: makings.localTokenHash,
     hasProgram: makings.hasProgram,
     ...(options.nodeToken === undefined ? {} : { nodeToken: options.nodeToken }),
+    nodeTokenFile: makings.nodeTokenFile,
     cacheConnectionsMax: connections.cacheConnectionsMax,
     stateAgeMsMax: stateAgeMsMax(options),
     defaultTimeoutMs: nodeLimits.defaultTimeoutMs,

@@ -45,6 +45,8 @@ export interface Place {
   readonly hasProgram: boolean;
   /** What the owner of the node sends as a token. Left out, the node makes one of its own. */
   readonly localToken?: string;
+  /** The file that `nodeToken` is from. It may be replaced while the node runs. */
+  readonly nodeTokenFile?: string | undefined;
 }
 
 export const alone: Place = { cuts: { to: [], from: [] }, nodesHere: 1, words: programWords, hasProgram: true };
@@ -59,7 +61,7 @@ export async function startNodeIn(place: Place, asked: StartOptions): Promise<Ru
   const { options, temporary } = await completeOptions(asked);
   try {
     const credentials = await NodeCredentials.read(options);
-    const calls = new NodeCalls(credentials, options.nodeToken);
+    const calls = new NodeCalls(credentials, options.nodeToken, place.nodeTokenFile);
     return await startLocked({ options, place, credentials, calls, temporary });
   } catch (cause) {
     if (temporary) await removeDirectory(options.data);
@@ -147,8 +149,9 @@ async function startIn(
   await renewVoteHold(directory.voteHoldFile, voteHoldMs(options));
   signal?.throwIfAborted();
   const connections = chooseBounds(place.nodesHere, options.log);
+  const { hasProgram, nodeTokenFile } = place;
   const node = new RunningNode(
-    { options, addresses, directory, identity, begin, connections, credentials, calls, hasProgram: place.hasProgram },
+    { options, addresses, directory, identity, begin, connections, credentials, calls, hasProgram, nodeTokenFile },
     { isTemporary: temporary, localToken: place.localToken ?? newLocalToken() },
   );
   await node.start(place.cuts, signal);

@@ -20,7 +20,7 @@ export async function startNode(options: StartOptions = {}): Promise<BalsaNode> 
   return node;
 }
 
-/** As `startNode`, for an operator: what a StartError says to write are flags. */
-export async function startNodeOfFlags(options: NodeOptions): Promise<BalsaNode> {
-  return await startNodeIn({ ...alone, words: flagWords, hasProgram: false }, options);
+/** As `startNode`, for an operator: what a StartError says to write are flags. `nodeTokenFile`: where `nodeToken` is from. */
+export async function startNodeOfFlags(options: NodeOptions, nodeTokenFile?: string): Promise<BalsaNode> {
+  return await startNodeIn({ ...alone, words: flagWords, hasProgram: false, nodeTokenFile }, options);
 }

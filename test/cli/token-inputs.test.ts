@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
+import { freePorts } from "../../scripts/ports.ts";
 import { openClient } from "../../src/cli/command/open-client.ts";
 import { prefixWarning } from "../../src/cli/command/prefix-warning.ts";
 import { answerJson, type FakeNode, problem, startFakeNode } from "../client/fake-node.ts";
@@ -42,6 +43,28 @@ describe("tokens on the command line", function () {
     for (const prefix of ["*", "a/**", "a/*/b", "a/.*", "a/{b,c}/"])
       expect(prefixWarning("--read", prefix), prefix).to.include("not as a pattern");
     expect(prefixWarning("--read", "")).to.equal(undefined);
+  });
+
+  it("sends a replaced token from balsa serve", async () => {
+    node = await startFakeNode(({ headers }, response) => {
+      if (headers.authorization === "Bearer new") return problem(response, 403, "FORBIDDEN", "not-applied");
+      writeFileSync(tokenFile, "new\n");
+      problem(response, 503, "NO_LEADER", "not-applied");
+    });
+    const [http, raft] = await freePorts(2);
+    const own = [
+      "--id",
+      "n2",
+      "--data",
+      join(directory, "n2"),
+      "--http",
+      `127.0.0.1:${http}`,
+      "--raft",
+      `127.0.0.1:${raft}`,
+    ];
+    await runCli(["serve", ...own, "--join", node.endpoint, "--token-file", tokenFile]);
+    const sent = new Set(node.asked.map(({ headers }) => headers.authorization));
+    expect([...sent]).to.deep.equal(["Bearer old", "Bearer new"]);
   });
 
   it("sends a replaced token from the next call on, and repeats a write with the token that first sent it", async () => {

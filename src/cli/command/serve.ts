@@ -34,7 +34,7 @@ const threadsAtOnceMsMax = 2_000;
 export async function serve(flags: Flags): Promise<never> {
   const settings = readSettings(serveSettings, flags);
   const printer = new LogPrinter(logStyleOf(settings), (text) => process.stderr.write(text));
-  const { token: nodeToken } = tokenOf(flags, settings);
+  const { token: nodeToken, path: tokenFile } = tokenOf(flags, settings);
   const options = { ...nodeOptionsOf(settings, printer.print), ...(nodeToken === undefined ? {} : { nodeToken }) };
   let started: BalsaNode | null = null;
   const nodeFields = (): LogLine["fields"] => (started === null ? {} : standingFields(started.standing));
@@ -53,7 +53,7 @@ export async function serve(flags: Flags): Promise<never> {
   for (;;) {
     const node = await withProgress(
       () => (begin.kind === "join" ? `joining the cluster at ${begin.url}` : `starting ${id}`),
-      () => start({ ...options, signal: ending.signal }, module),
+      () => start({ ...options, signal: ending.signal }, tokenFile, module),
     ).catch(async (cause: unknown) => {
       if (ending.signal.aborted) {
         say("info", `ended while it started: ${messageOf(cause)}`);
@@ -86,13 +86,14 @@ export async function serve(flags: Flags): Promise<never> {
 /** A start that is refused leaves no directory behind that it made and that is still empty. */
 async function start(
   options: NodeOptions,
+  tokenFile: string | undefined,
   module: Promise<{ readonly startNodeOfFlags: typeof StartNode }>,
 ): Promise<BalsaNode> {
   const made = requireWritable(options.data);
   try {
     await Promise.all([requireFree("--http", options.http), requireFree("--raft", options.raft)]);
     const { startNodeOfFlags } = await module;
-    return await startNodeOfFlags(options);
+    return await startNodeOfFlags(options, tokenFile);
   } catch (cause) {
     removeEmpty(made);
     throw startErrorOf(cause, options);
