@@ -29,18 +29,21 @@ const common = {
 
 describe("the public NodeOptions", () => {
   it("may omit heal, and gives snapshotLogBytes as a number", async () => {
-    const given: NodeOptions = { ...common, snapshotLogBytes: 65_536 };
-    const read: { readonly bytes: number } = { bytes: given.snapshotLogBytes };
+    const bytes: NodeOptions["snapshotLogBytes"] = 65_536;
+    const given: NodeOptions = { ...common, snapshotLogBytes: bytes };
+    const isNumber: NodeOptions["snapshotLogBytes"] extends number ? true : false = true;
+    expect(isNumber).to.equal(true);
     checkNodeOptions(given);
-    expect((await completeOptions(given)).options).to.include({ heal: true, snapshotLogBytes: read.bytes });
+    expect((await completeOptions(given)).options).to.include({ heal: true, snapshotLogBytes: bytes });
   });
 
   it("may omit snapshotLogBytes, and gives heal as a boolean", async () => {
     const given: NodeOptions = { ...common, heal: false };
-    const read: { readonly heal: boolean } = { heal: given.heal };
+    const isBoolean: NodeOptions["heal"] extends boolean ? true : false = true;
+    expect(isBoolean).to.equal(true);
     checkNodeOptions(given);
     expect((await completeOptions(given)).options)
-      .to.include(read)
+      .to.include({ heal: false })
       .and.not.have.property("snapshotLogBytes");
   });
 });
