@@ -62,6 +62,7 @@ describe("a command of a cluster with TLS and tokens", function () {
     const both = { BALSA_TOKEN: "of-variable", BALSA_TOKEN_FILE: file("token") };
     expect((await get(["--token-file", file("token")], both)).stdout.toString()).to.equal("Bearer of-file");
     expect((await get([], both)).stdout.toString()).to.equal("Bearer of-variable");
+    expect((await get([], { BALSA_TOKEN: '"quoted"\r' })).stdout.toString()).to.equal("Bearer quoted");
     expect((await get([], { BALSA_TOKEN_FILE: file("token") })).stdout.toString()).to.equal("Bearer of-file");
   });
 

@@ -9,7 +9,7 @@ import { messageOf } from "../../errors/caught.ts";
 import { fileErrorReason, shownPath } from "../../errors/secret.ts";
 import { isToken, tokenTextIn } from "../../tls/token-file.ts";
 import { isStream, readSmallFile } from "./file-name.ts";
-import { type Flags, type Settings, UsageError } from "./resolve.ts";
+import { type Flags, type Settings, UsageError, variableValue } from "./resolve.ts";
 import { pemSourceOf } from "./tls-flags.ts";
 import { tokenVariable } from "./variables.ts";
 
@@ -42,7 +42,7 @@ async function authoritiesIn(path: string): Promise<string> {
 
 /** The flag first, then the variable with the token itself, then the file that a variable or the config file names. */
 export function tokenOf(flags: Flags, settings: Settings): { readonly token?: string; readonly path?: string } {
-  const typed = process.env[tokenVariable]?.trim() ?? "";
+  const typed = variableValue(process.env[tokenVariable], "string") ?? "";
   if (flags["tokenFile"] === undefined && typed !== "") return { token: checked(typed, tokenVariable) };
   const path = settings.text("token-file");
   if (path === undefined) return {};
