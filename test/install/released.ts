@@ -11,7 +11,7 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 
 const root = fileURLToPath(new URL("../../../", import.meta.url));
-const folder = resolve(root, process.env["BALSA_RELEASED"] ?? join("..", "shared", "released"));
+const folder = resolve(root, "..", "shared", "released");
 const releases = ["2e3d62e", "dbe1cd9"];
 
 const checks = [
