@@ -33,11 +33,8 @@ export async function cluster(flags: Flags): Promise<number> {
   const log = logOf(settings.text("log-format"));
   // The nodes get environment and config file as they are. With one certificate for clients, all of them have TLS.
   const { tls, peerTls } = tlsOptionsOf(readSettings(tlsSettings, flags), () => undefined);
-  if (
-    Object.values({ ...tls })
-      .concat(Object.values({ ...peerTls }))
-      .some((source) => source instanceof Uint8Array)
-  )
+  const sources = [tls, peerTls].flatMap((files) => [files?.cert, files?.key, files?.ca]);
+  if (sources.some((source) => typeof source === "object"))
     throw new UsageError("the TLS files of a cluster cannot be stdin or pipes, because each node reads them");
   const isSecure = tls !== undefined && (tls.mode ?? "required") === "required";
   const data = settings.text("data") ?? "./data";
