@@ -12,6 +12,7 @@ import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { readBackup } from "../../src/backup/backup-file.ts";
 import { filesOf, writePair } from "../../src/cli/command/cert-files.ts";
+import { clientVariables } from "../../src/cli/command/open-client.ts";
 import { pemSourceOf } from "../../src/cli/command/tls-flags.ts";
 import { type BalsaNode, startNode } from "../../src/cluster/index.ts";
 import { runCli } from "./run-cli.ts";
@@ -115,6 +116,12 @@ describe("pipes and links as the files of commands", function () {
     const twice = await sh("echo token | balsa put lost --token-file stdin");
     expect(twice).to.include({ code: 2, stderr: "balsa: stdin cannot supply both --token-file and the value\n" });
     expect(await node.client.get("lost")).to.equal(undefined);
+  });
+
+  it("pass a token from a pipe on to the command that they run", async () => {
+    await sh("mkfifo token; (echo secret > token) > /dev/null 2>&1 &");
+    const variables = clientVariables({ tokenFile: at("token") });
+    expect(variables).to.include({ BALSA_TOKEN: "secret" }).and.not.have.property("BALSA_TOKEN_FILE");
   });
 
   it("fail with one line if stdout is full, also within the last write", async () => {
