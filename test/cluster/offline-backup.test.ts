@@ -40,7 +40,8 @@ describe("the directory of a stopped node", function () {
     await cluster.restart("n1");
     await cluster.client.put("unapplied", "2");
     for (const each of cluster.nodes) await each.crash();
-    cpSync(node.data, data, { recursive: true });
+    // The crash may have left a half-written temporary file, which the next write of that file replaces.
+    cpSync(node.data, data, { recursive: true, filter: (source) => !source.endsWith(".tmp") });
     rmSync(join(data, "state"), { recursive: true });
     cpSync(earlierState, join(data, "state"), { recursive: true });
     rmSync(earlierState, { recursive: true });
