@@ -19,7 +19,7 @@ import {
 } from "./call.ts";
 import { OptionError } from "./check/option-error.ts";
 import { shown } from "./check/refusal.ts";
-import { baseOf, basicAuthorization, type Endpoints, hasCredentials } from "./endpoints.ts";
+import { baseOf, basicAuthorization, type Endpoints, hasCredentials, leavesPrefix } from "./endpoints.ts";
 import { type Answer, type Exchange, ExchangeError, exchange, type OpenAnswer, openExchange } from "./exchange.ts";
 import { ClusterTracker, type KnownCluster } from "./known-cluster.ts";
 import { Places } from "./places.ts";
@@ -247,6 +247,8 @@ export class Caller {
   async #ask<A>(endpoint: URL, call: AuthorizedCall, { shareMs, leftMs }: Times, send: Send<A>): Promise<A> {
     const { method, path, headers, body, repetition, signal, background } = call;
     signal?.throwIfAborted();
+    if (leavesPrefix(endpoint, path))
+      throw new BalsaError("BAD_REQUEST", `the .. segments of the key would lead out of ${baseOf(endpoint)}/`);
     const credentials = this.#credentialsFor(endpoint, call);
     const expected = expectationFields(call, this.clusters.current);
     const asked: Exchange = {

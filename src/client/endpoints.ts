@@ -79,6 +79,22 @@ export function prefixOf({ pathname }: URL): string {
   return pathname === "/" ? "" : pathname.replace(/\/+$/, "");
 }
 
+/**
+ * Whether a proxy that resolves `..` would route this path, with its query, outside the endpoint's prefix: perhaps to
+ * another cluster. Proxies may decode dots and slashes and merge slashes first, so no escaping prevents that.
+ */
+export function leavesPrefix(endpoint: URL, target: string): boolean {
+  if (prefixOf(endpoint) === "") return false;
+  const [path = ""] = target.split("?", 1);
+  let depth = 0;
+  for (const segment of path.replace(/%2e/gi, ".").split(/\/|%2f/i)) {
+    if (segment === "..") depth--;
+    else if (segment !== "" && segment !== ".") depth++;
+    if (depth < 0) return true;
+  }
+  return false;
+}
+
 /** The endpoint with its prefix and without its credentials: for messages, and to append a path to. */
 export function baseOf(endpoint: URL): string {
   return `${endpoint.origin}${prefixOf(endpoint)}`;
@@ -125,6 +141,10 @@ function parseEndpoint(given: string, protocols: readonly string[], { tls, token
     throw new OptionError(`${name} is not an endpoint as http://127.0.0.1:8091`);
   if (url.search !== "" || url.hash !== "")
     throw new OptionError(`the endpoint ${name} has a query or a fragment; only a path may follow the port`);
+  // The route of keys is no prefix: below it, a node would take the path of every request for a key.
+  url.pathname = url.pathname.replace(/\/key\/*$/, "/");
+  if (url.pathname.startsWith("/key/"))
+    throw new OptionError(`the endpoint ${name} is the URL of a key; remove /key and what follows it`);
   if (token !== undefined && hasCredentials(url))
     throw new OptionError(
       `the endpoint ${baseOf(url)} has user:password@, and a token is given too; the Authorization header takes only one`,

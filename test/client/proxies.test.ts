@@ -58,8 +58,26 @@ for (const [transport, Client] of [["node:http", BalsaClient] as const, ["fetch"
 
     it("keeps the prefix before a key with dot segments", async () => {
       const proxy = await start(accept);
-      await clientOf([`${proxy.endpoint}/staging`]).put("../../key/a", "1");
-      expect(pathsAt(proxy).map(decodeURIComponent)).to.deep.equal(["/staging/key/../../key/a"]);
+      await clientOf([`${proxy.endpoint}/staging`]).put("a/../b", "1");
+      expect(pathsAt(proxy).map(decodeURIComponent)).to.deep.equal(["/staging/key/a/../b"]);
+    });
+
+    it("sends no key whose dot segments lead out of the prefix", async () => {
+      const proxy = await start(accept);
+      const client = clientOf([`${proxy.endpoint}/staging`]);
+      for (const key of ["../../prod/key/a", "a//./../../../prod/key/a"])
+        expect(await failureOf(client.put(key, "1"))).to.include({ code: "BAD_REQUEST", outcome: "not-applied" });
+      expect(proxy.asked).to.have.length(0);
+      await clientOf([proxy.endpoint]).put("../../a", "1");
+      expect(pathsAt(proxy).map(decodeURIComponent)).to.deep.equal(["/key/../../a"]);
+    });
+
+    it("does not take the route of keys for a prefix, which would rename every key", async () => {
+      const node = await start(accept);
+      for (const path of ["/key", "/key/", "/staging/key/", "/monkey"])
+        await clientOf([`${node.endpoint}${path}`]).put("a", "1");
+      expect(pathsAt(node)).to.deep.equal(["/key/a", "/key/a", "/staging/key/a", "/monkey/key/a"]);
+      expect(() => clientOf([`${node.endpoint}/key/a`])).to.throw(RangeError, "remove /key");
     });
 
     it("sends its token to no other path of the proxy", async () => {
