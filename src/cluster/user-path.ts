@@ -46,7 +46,7 @@ export function intendedPath(given: string, setting: string): string {
 
 /** Whether `intendedPath` would change or reject this path if it did not exist. */
 export function isLiteralPath(path: string): boolean {
-  return unquote(path) !== path || problemOf(path) !== undefined;
+  return unquote(path) !== path || path.includes("\r") || problemOf(path) !== undefined;
 }
 
 /** True if the directory holds nothing but the `lost+found` of a volume. False if it cannot be read. */
@@ -73,6 +73,10 @@ function problemOf(path: string): string | undefined {
   if (path === "") return "the path is empty";
   if (homePrefix.test(path)) return "the path begins with ~, but this user has no home directory; write the full path";
   if (/^~[\w.-]+\//.test(path)) return "~user is not expanded; write the full path";
+  if (/^\$\{?[A-Z_]/.test(path)) return "variables in the path are not expanded; write the full path";
+  // As in `$BASE/n1`, where BASE comes from a file with Windows line endings.
+  if (path.includes("\r") && !existsSync(path.slice(0, path.lastIndexOf("\r") + 1)))
+    return "the path has a carriage return inside; save the file that sets it with LF line endings";
   if (/^["']|"$/.test(path)) return "the path has quotes that do not enclose all of it; remove them";
   return undefined;
 }

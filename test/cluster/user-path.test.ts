@@ -53,7 +53,7 @@ describe("a path that no shell has processed", () => {
   });
 
   it("is rejected if its meaning is unclear", () => {
-    for (const given of ['"data', '"data" # the store', '~/"my data"', "~ada/x", '""', "\r"])
+    for (const given of ['"data', '"data" # the store', '~/"my data"', "~ada/x", '""', "\r", "a\r/n1\r", "$HOME/x"])
       expect(() => intendedPath(given, "data"), given).to.throw(StartError, /^data: /);
     process.env["HOME"] = "";
     expect(() => intendedPath("~/x", "data")).to.throw(StartError, /no home directory/);
@@ -62,7 +62,7 @@ describe("a path that no shell has processed", () => {
   it("names the directory that an earlier release filled under the literal name, with a warning", async () => {
     fill("data");
     fill("x");
-    for (const data of ["data\r", '"data"', "~/x", '"data', "~ada/x", '""']) {
+    for (const data of ["data\r", '"data"', "~/x", '"data', "~ada/x", '""', "a\r/n1", "$HOME/x"]) {
       fill(data);
       const lines: LogLine[] = [];
       const { options } = await completeOptions({ data, log: (line) => lines.push(line) });
@@ -77,6 +77,11 @@ describe("a path that no shell has processed", () => {
     expect(intendedPath("data\r", "data")).to.equal("data\r");
     fill("data");
     expect(intendedPath("data\r", "data")).to.equal("data");
+  });
+
+  it("may name a new directory inside an existing one whose name ends with a CR", () => {
+    fill("cluster\r/n1");
+    expect(intendedPath("cluster\r/n2", "data")).to.equal("cluster\r/n2");
   });
 
   it("is resolved in every option of a node, but PEM text is not", async () => {
