@@ -85,6 +85,7 @@ describe("the formats of an import", () => {
       ['{\n"a":"1",\n"a":"2"}', /line 3, column 1: "a" is set twice/],
       ['{\n"key":"a","value":"1"}\n{\n"key":"b",}', /not JSON, line 4/],
       ['{"name":"a"}\n{"name":"b"}', /document 1: the field "name" is unknown/],
+      ['{"a":"\\ud83d\\ude00","b":"\\ud83d"}', /"b" has half of a surrogate pair/],
       ['{"value":"1"}', /it has no key/],
       [
         '[{"key":"a","flags":0,"value":"YQ=="},{"key":"b","flags":0,"value":"x y"}]',

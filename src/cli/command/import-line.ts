@@ -128,6 +128,8 @@ function bytesIn(fields: Fields, name: "key" | "value"): Uint8Array {
 
 /** Numbers arrive as strings, from `quoteNumbers`. */
 export function scalarBytes(value: unknown, name: string): Uint8Array {
+  if (typeof value === "string" && /\p{Surrogate}/u.test(value))
+    throw new ImportError(`${name} has half of a surrogate pair, which UTF-8 cannot store`);
   if (typeof value === "string" || typeof value === "boolean") return bytesOf(String(value));
   if (value === null)
     throw new ImportError(`${name} is null, which could mean empty or absent: write "", or remove it`);
