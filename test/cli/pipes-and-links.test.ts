@@ -134,11 +134,25 @@ describe("pipes and links as the files of commands", function () {
     }
   });
 
-  it("report a closed pipe in one line, and fail only if a copy is incomplete", async () => {
-    for (const [command, code] of Object.entries({ "get large": 0, export: 1, "snapshot save -": 1 })) {
-      const { stderr } = await sh(`(balsa ${command}; echo $? >&2) | true`);
-      expect(stderr).to.equal(`balsa: cannot write to stdout: the reader closed the pipe\n${code}\n`);
-    }
+  it("ignore a reader that has left, unless it was sent a backup", async () => {
+    for (const command of ["get large", "export"])
+      expect((await sh(`(balsa ${command}; echo $? >&2) | true`)).stderr, command).to.equal("0\n");
+    const { stderr } = await sh("(balsa snapshot save -; echo $? >&2) | true");
+    expect(stderr).to.equal("balsa: cannot write to stdout: the reader closed the pipe\n1\n");
+  });
+
+  it("do not mix a backup with messages or earlier content", async () => {
+    const mixed = await sh("balsa snapshot save - 2>&1");
+    expect(mixed.code).to.equal(2);
+    expect(mixed.stdout).to.match(/^balsa: stderr goes to the same place.*\n$/);
+    const appended = await sh("cp backup older; balsa snapshot save - >> older");
+    expect(appended.code).to.equal(2);
+    expect(appended.stderr).to.contain("cannot be appended");
+    await expectPrivateBackup("older");
+  });
+
+  it("say that an import is empty, as after a failed export", async () => {
+    expect(await sh("true | balsa import")).to.include({ code: 0, stderr: "balsa: stdin has no keys\n" });
   });
 
   it("say that no key has the prefix of an export", async () => {

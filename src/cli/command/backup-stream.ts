@@ -18,12 +18,9 @@ import { messageOf } from "../../errors/caught.ts";
 import { claimStdin, descriptorOf, followLinks, isStdin, isStream } from "./file-name.ts";
 import { tell } from "./open-client.ts";
 import { UsageError } from "./resolve.ts";
-import { writeStdout } from "./stdout.ts";
+import { writeStdoutOrFail } from "./stdout.ts";
 
 const chunkBytes = 64 * 1024;
-
-/** Ends a command whose stdout has failed. The cause is printed already. */
-export class StdoutFailure extends Error {}
 
 export function isStdout(path: string): boolean {
   return path === "-" || descriptorOf(path) === 1;
@@ -48,16 +45,12 @@ export function makePrivate(fd: number, name: string): void {
 /** Calls `save` with the file behind all links, or with a stream for stdout, a pipe or a device. */
 export async function withBackupTarget(path: string, save: (target: BackupTarget) => Promise<number>): Promise<number> {
   const saveTo = async (fd: number, write: (chunk: Uint8Array) => Promise<void>): Promise<number> => {
-    if (isatty(fd)) throw new UsageError("a backup is not written to a terminal: redirect it, or name a file");
+    requireExclusive(fd);
     makePrivate(fd, "the backup's file");
     const sync = (): void => (fstatSync(fd).isFile() ? fsyncSync(fd) : undefined);
     return await save({ write, sync });
   };
-  if (isStdout(path)) {
-    return await saveTo(process.stdout.fd, async (chunk) => {
-      if (!(await writeStdout(chunk))) throw new StdoutFailure();
-    });
-  }
+  if (isStdout(path)) return await saveTo(process.stdout.fd, writeStdoutOrFail);
   if (!isStream(path) && statSync(path, { throwIfNoEntry: false })?.isCharacterDevice() !== true)
     return await save(followLinks(path));
   const file = await open(path, constants.O_WRONLY | constants.O_APPEND);
@@ -66,6 +59,17 @@ export async function withBackupTarget(path: string, save: (target: BackupTarget
   } finally {
     await file.close();
   }
+}
+
+/** Throws a UsageError if the backup would be mixed with other bytes, which makes it impossible to restore. */
+function requireExclusive(fd: number): void {
+  if (isatty(fd)) throw new UsageError("a backup is not written to a terminal: redirect it, or name a file");
+  const [target, stderr] = [fstatSync(fd), fstatSync(process.stderr.fd)];
+  // Some systems give all pipes the inode 0.
+  if (!target.isCharacterDevice() && target.ino !== 0 && target.ino === stderr.ino && target.dev === stderr.dev)
+    throw new UsageError("stderr goes to the same place as the backup, and would damage it: remove 2>&1");
+  if (target.isFile() && target.size > 0)
+    throw new UsageError("a backup cannot be appended to a file that has content: redirect with >, or name the file");
 }
 
 /** For one pass over the backup. */

@@ -23,7 +23,7 @@ export async function runExport(prefix: string, flags: Flags): Promise<number> {
     const printer = new ItemPrinter("json", true);
     let count = 0;
     for await (const item of client.list({ prefix })) {
-      if (!(await printer.print(item))) return 1;
+      if (!(await printer.print(item))) return 0;
       count += 1;
       progress.text = `${count} keys so far`;
     }
@@ -71,6 +71,7 @@ export async function runImport(file: string | undefined, flags: Flags): Promise
       return 1;
     }
     if (leftOut > 0) tell(`keys left out because they had a lease, which nothing would renew: ${leftOut}`);
+    else if (loader.loaded === 0) tell(`${path ?? "stdin"} has no keys`);
     printFields(outputOf(flags), { keys: loader.loaded });
     return 0;
   });

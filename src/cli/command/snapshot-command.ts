@@ -13,13 +13,14 @@ import { isError } from "../../errors/caught.ts";
 import { withProgress } from "../../launch/progress.ts";
 import { fieldsOf, lineOf, printFields, showShare, sizeOf } from "./backup-print.ts";
 import type { SnapshotCommandName } from "./backup-program.ts";
-import { backupInputOf, isStdout, StdoutFailure, withBackupTarget, withRereadableBackup } from "./backup-stream.ts";
+import { backupInputOf, isStdout, withBackupTarget, withRereadableBackup } from "./backup-stream.ts";
 import { readSettings } from "./config-file.ts";
 import { isStream } from "./file-name.ts";
 import { levelOf, outputOf, type Progress, tell, textFlag, untilInterrupted, withClient } from "./open-client.ts";
 import { type Flags, UsageError } from "./resolve.ts";
 import { restoreInto } from "./restore-into.ts";
 import { restoreSettings } from "./settings.ts";
+import { StdoutFailure } from "./stdout.ts";
 
 const clockSkewMsMax = 60_000;
 

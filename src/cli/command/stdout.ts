@@ -1,28 +1,30 @@
 /**
  * @module
- * What happens when stdout cannot be written: one line on stderr, and exit code 1 if output was lost.
+ * What happens when stdout cannot be written: one line on stderr and exit code 1, unless its reader has left.
  */
 
 import { fstatSync, writeFileSync } from "node:fs";
 
 let hasFailed = false;
 
-/** A reader that left (`balsa keys | head`) or a closed terminal does not change the exit code. */
+/** A reader that left (`balsa keys | head`) or a closed terminal is no error. */
 export function reportOutputErrors(): void {
   const { stdout, stderr } = process;
   stderr.on("error", () => undefined); // There is nowhere left to report it.
   stdout.on("error", (error: NodeJS.ErrnoException) => {
     if (hasFailed) return;
     hasFailed = true;
-    if (stdout.isTTY) return;
-    const isClosed = error.code === "EPIPE" || error.code === "ECONNRESET";
-    stderr.write(`balsa: cannot write to stdout: ${isClosed ? "the reader closed the pipe" : error.message}\n`);
-    if (isClosed) return;
+    if (stdout.isTTY || isClosedPipe(error)) return;
+    stderr.write(`balsa: cannot write to stdout: ${error.message}\n`);
     process.on("exit", (code) => {
       if (code === 0) process.exitCode = 1;
     });
   });
   if (fstatSync(stdout.fd).isFile()) completeShortWrites();
+}
+
+function isClosedPipe({ code }: NodeJS.ErrnoException): boolean {
+  return code === "EPIPE" || code === "ECONNRESET";
 }
 
 /** Node.js ignores a short write to a file, so a disk that fills up during the last write would go unnoticed. */
@@ -41,4 +43,15 @@ function completeShortWrites(): void {
 export async function writeStdout(chunk: Uint8Array | string): Promise<boolean> {
   if (hasFailed) return false;
   return await new Promise((resolve) => process.stdout.write(chunk, (error) => resolve(!error)));
+}
+
+/** Ends a command whose stdout has failed. The cause is printed for it. */
+export class StdoutFailure extends Error {}
+
+/** For output that is useless unless it is complete: a reader that left is an error too. Throws a StdoutFailure. */
+export async function writeStdoutOrFail(chunk: Uint8Array): Promise<void> {
+  const error = await new Promise<Error | null | undefined>((resolve) => process.stdout.write(chunk, resolve));
+  if (!error) return;
+  if (isClosedPipe(error)) process.stderr.write("balsa: cannot write to stdout: the reader closed the pipe\n");
+  throw new StdoutFailure();
 }
