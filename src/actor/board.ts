@@ -1,9 +1,11 @@
 /**
  * @module
- * A small block of shared memory in which each actor shows where it stands: one writer a cell, any reader.
+ * Counters in shared memory, through which each actor publishes its progress. Each cell has one writer and any number of
+ * readers, and stays readable while its writer is stalled.
  *
- * It serves display, metrics and the depth of edges, and works while the writer is stalled. Nothing is decided
- * by it that the order of messages must decide.
+ * Status and metrics read them, and so does code that correctness depends on. Ingress releases waiting reads by
+ * `appliedIndex` and `settingsIndex`, and finds unwritten rows by `pendingBatch`. Raft learns the store's progress here,
+ * and the store checks `stateAwaited` before it notifies ingress. So the order in which a writer sets its cells matters.
  */
 
 import { bucketOf, histogramBounds } from "./histogram.ts";
