@@ -15,9 +15,8 @@ import { knownVariables } from "../../src/cli/command/variables.ts";
 
 const root = new URL("../../../", import.meta.url);
 const pages = ["README.md", ...pagesIn("docs/")];
-const scripts = Object.keys(
-  (JSON.parse(readFileSync(new URL("package.json", root), "utf8")) as { scripts: Record<string, string> }).scripts,
-);
+const manifest = JSON.parse(read("package.json")) as { version: string; scripts: Record<string, string> };
+const scripts = Object.keys(manifest.scripts);
 /** These are about scripts, Node, test runners and other stores as well, which have flags of their own. */
 const aboutMore = /^docs\/(?:architecture\/|development|guarantees|lineage|performance|testing)/;
 /** Of curl, npm and others that the pages call. */
@@ -91,6 +90,34 @@ describe("docs/command-line.md", () => {
       expect(rowsAfter(line)).to.deep.equal(settings.map(row));
     });
   }
+});
+
+describe("docs/embedding.md", () => {
+  it("lists exactly the options of startNode", () => {
+    const [, declared = ""] = /^export interface NodeOptions \{$(.*?)^\}/ms.exec(read("src/cluster/options.ts")) ?? [];
+    const [, table = ""] = /^\| option \| default \|(.*?)\n\n/ms.exec(read("docs/embedding.md")) ?? [];
+    const options = [...declared.matchAll(/^ {2}readonly (\w+)/gm)].map(([, name]) => name);
+    expect(options).to.include("data");
+    expect([...table.matchAll(/^\| `(\w+)` \|/gm)].map(([, name]) => name)).to.have.members(options);
+  });
+});
+
+describe("versions in the docs", () => {
+  const texts = [...pages, "CHANGELOG.md", "scripts/deploy/README.md"].map((page) => ({ page, text: read(page) }));
+
+  it("match package.json", () => {
+    const tarballs = texts.flatMap(({ text }) => text.match(/balsa-[\d.]+tgz/g) ?? []);
+    expect([...new Set(tarballs)]).to.deep.equal([`balsa-${manifest.version}.tgz`]);
+    expect(read("CHANGELOG.md")).to.include(`\n## ${manifest.version}\n`);
+    expect(read("docs/formats.md")).to.include(`\n| ${manifest.version} |`);
+  });
+
+  it("are commit hashes only in the table of versions", () => {
+    const hashes = texts.flatMap(({ page, text }) =>
+      (text.match(/`(?=\d*[a-f])[0-9a-f]{7}`/g) ?? []).map((hash) => `${page} ${hash}`),
+    );
+    expect(hashes).to.deep.equal(["docs/formats.md `2e3d62e`", "docs/formats.md `dbe1cd9`"]);
+  });
 });
 
 describe("docs/guarantees.md", () => {
