@@ -27,7 +27,7 @@ import { storeSamples } from "./shapes.ts";
 import { SpaceWatch } from "./space-watch.ts";
 import { createStore, type StoreState } from "./state.ts";
 import { turn } from "./turn.ts";
-import { showWriting } from "./write-signs.ts";
+import { showCompacting, showWriting } from "./write-signs.ts";
 
 const batchEntriesMax = 512;
 const dueRowsMax = 4096;
@@ -149,6 +149,7 @@ class RunningStore implements RunningActor {
   async #write(batch: AppliedBatch): Promise<void> {
     const turnBeganMs = this.#turnBeganMs;
     const stopSigns = showWriting(this.#context.board, batch.rows.length);
+    const stopCompactionSigns = showCompacting(this.#context.board, this.#state.generation.path);
     try {
       await this.#disk.write(batch.rows);
       this.#space.onWritten(this.#disk.writtenBytes);
@@ -158,6 +159,7 @@ class RunningStore implements RunningActor {
       this.#fail(cause);
     } finally {
       stopSigns();
+      stopCompactionSigns();
     }
   }
 

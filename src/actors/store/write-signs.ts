@@ -1,16 +1,19 @@
 /**
  * @module
- * While a large batch is written, the board says that the store works: a write says nothing itself before it is done. It
- * does so for a time that the batch's size bounds, so a disk that hangs is still noticed.
+ * A write reports nothing until it is done. These timers count progress on the board meanwhile, so that a busy store is not
+ * taken for a hung one. Both stop counting when the disk hangs.
  */
 
+import { statSync } from "node:fs";
 import type { Board } from "../../actor/board.ts";
 
 const signMs = 1000;
 /** A slow disk writes that many in the time of a sign. */
 const rowsPerSign = 16_384;
 
-/** Gives what ends the signs. */
+const compactionCheckMs = 250;
+
+/** Counts progress for a time that the batch's size bounds. Returns a function that stops it. */
 export function showWriting(board: Board, rows: number): () => void {
   let left = Math.floor(rows / rowsPerSign);
   if (left === 0) return () => undefined;
@@ -20,4 +23,27 @@ export function showWriting(board: Board, rows: number): () => void {
     if (left === 0) clearInterval(timer);
   }, signMs);
   return () => clearInterval(timer);
+}
+
+/**
+ * LevelDB blocks a write for seconds when its compactions are behind. A compaction creates and removes tables, so this counts
+ * progress while the database's directory changes. Returns a function that stops it.
+ */
+export function showCompacting(board: Board, directory: string): () => void {
+  let lastChangeMs: number | undefined;
+  const timer = setInterval(() => {
+    const changeMs = modifiedAtMs(directory);
+    if (changeMs === undefined) return;
+    if (lastChangeMs !== undefined && changeMs !== lastChangeMs) board.add("applySteps", 1);
+    lastChangeMs = changeMs;
+  }, compactionCheckMs);
+  return () => clearInterval(timer);
+}
+
+function modifiedAtMs(directory: string): number | undefined {
+  try {
+    return statSync(directory).mtimeMs;
+  } catch {
+    return undefined; // The write itself reports a failing disk.
+  }
 }

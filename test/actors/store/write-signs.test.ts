@@ -1,7 +1,10 @@
+import { mkdtempSync, rmSync, utimesSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { Board, createBoardMemory } from "../../../src/actor/board.ts";
-import { showWriting } from "../../../src/actors/store/write-signs.ts";
+import { showCompacting, showWriting } from "../../../src/actors/store/write-signs.ts";
 import { fakeClocks } from "../../support/fake-clock.ts";
 
 describe("the signs that a large batch is being written", () => {
@@ -15,6 +18,25 @@ describe("the signs that a large batch is being written", () => {
       clock.tick(1_000);
       expect(board.get("applySteps")).to.equal(signs);
     }
+    expect(clock.countTimers()).to.equal(0);
+  });
+
+  it("also come while a compaction changes the directory, and only then", () => {
+    const clock = fakeClock();
+    const board = new Board(createBoardMemory());
+    const directory = mkdtempSync(join(tmpdir(), "balsa-signs-"));
+    const stop = showCompacting(board, directory);
+    clock.tick(5_000);
+    expect(board.get("applySteps")).to.equal(0);
+    for (const changes of [1, 2]) {
+      utimesSync(directory, changes, changes);
+      clock.tick(5_000);
+      expect(board.get("applySteps")).to.equal(changes);
+    }
+    rmSync(directory, { recursive: true });
+    clock.tick(5_000);
+    expect(board.get("applySteps")).to.equal(2);
+    stop();
     expect(clock.countTimers()).to.equal(0);
   });
 
