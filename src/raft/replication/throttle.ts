@@ -18,8 +18,10 @@ import type { Progress } from "./progress.ts";
 const measureMsMin = 3_000;
 /** For the same reason, a voter has this long to show that it gains under a limit. */
 const gainMsMin = 6_000;
-/** After this long, a window without a limit measures the writers' rate again. */
+/** A window forgets what is older than about this. */
 const windowMsMax = 15_000;
+/** After this long, a limit is lifted to measure the writers' rate again. Their first burst costs the voter some of its gain. */
+const limitMsMax = 60_000;
 /** The share of their rate that writers keep. It is above one half because the measured rate is inexact. */
 const writerShare = 0.6;
 /** The slower of both rates must be this share of the faster one. The margin above `writerShare` makes a gain likely. */
@@ -40,7 +42,11 @@ export interface Throttle {
 
 /** A token bucket. */
 interface CommitLimit {
-  /** Rises with the rate of the voter, so that writers benefit when the machine gets faster. */
+  /** Ticks since the limit started. */
+  ticks: number;
+  /** The rate at the start of the limit. */
+  readonly bytesPerTickMin: number;
+  /** Follows the rate of the voter, so that writers benefit when the machine gets faster. */
   bytesPerTick: number;
   /** Commits wait while this is not positive. */
   creditBytes: number;
@@ -87,10 +93,14 @@ function advanceWindow(state: RaftState, throttle: Throttle): Throttle | null {
   const voters = laggingVoters(state, options.appendBytesMax).filter(({ id }) => matchPositions.has(id));
   if (voters.length === 0) return null;
   throttle.ticks += 1;
-  if (limit !== null) limit.creditBytes += limit.bytesPerTick;
+  if (limit !== null) {
+    limit.ticks += 1;
+    limit.creditBytes += limit.bytesPerTick;
+  }
   const elapsedMs = throttle.ticks * options.tickMs;
   if (elapsedMs < (limit === null ? measureMsMin : gainMsMin)) return throttle;
-  if (elapsedMs >= windowMsMax) return startWindow(state, null);
+  const isOver = limit === null ? elapsedMs >= windowMsMax : limit.ticks * options.tickMs >= limitMsMax;
+  if (isOver) return startWindow(state, null);
 
   const position = bytesUpTo(log.weight, log.commitIndex);
   const written = position - throttle.commitPosition;
@@ -98,15 +108,30 @@ function advanceWindow(state: RaftState, throttle: Throttle): Throttle | null {
     ...voters.map(({ id, matchIndex }) => bytesUpTo(log.weight, matchIndex) - (matchPositions.get(id) ?? 0)),
   );
   if (limit !== null) {
-    limit.bytesPerTick = Math.max(limit.bytesPerTick, (writerShare * acknowledged) / throttle.ticks);
-    return acknowledged > written ? throttle : startWindow(state, null);
+    limit.bytesPerTick = Math.max(limit.bytesPerTickMin, (writerShare * acknowledged) / throttle.ticks);
+    if (acknowledged <= written) return startWindow(state, null);
+    return elapsedMs < windowMsMax ? throttle : halveWindow(state, throttle, voters);
   }
   // No limit for a voter that would not gain under it, or that gains fast enough without it.
   const faster = Math.max(written, acknowledged);
   if (Math.min(written, acknowledged) <= rateRatioMin * faster) return throttle;
   const bytesPerTick = (writerShare * faster) / throttle.ticks;
   note(state, `limits commits to ${Math.round(bytesPerTick)} bytes per tick: a lagging voter is catching up`);
-  return startWindow(state, { bytesPerTick, creditBytes: bytesPerTick, chargedPosition: position });
+  const bucket = { bytesPerTick, creditBytes: bytesPerTick, chargedPosition: position };
+  return startWindow(state, { ticks: 0, bytesPerTickMin: bytesPerTick, ...bucket });
+}
+
+/** Moves the start of the window to its middle. The averages stay, so one pause of the voter does not end the limit. */
+function halveWindow({ log }: RaftState, throttle: Throttle, voters: readonly Progress[]): Throttle {
+  const middle = (start: number, index: number): number => (start + bytesUpTo(log.weight, index)) / 2;
+  return {
+    ticks: throttle.ticks / 2,
+    commitPosition: middle(throttle.commitPosition, log.commitIndex),
+    matchPositions: new Map(
+      voters.map(({ id, matchIndex }) => [id, middle(throttle.matchPositions.get(id) ?? 0, matchIndex)]),
+    ),
+    limit: throttle.limit,
+  };
 }
 
 /** The responsive voters that are catching up from the log, and lack more than `lagBytes` of what is committed. */

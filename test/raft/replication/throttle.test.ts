@@ -114,6 +114,15 @@ describe("writers that never pause", () => {
     expect(run.run(3 * ticksPerWindow)).to.equal(1);
   });
 
+  it("stay limited without a break while the voter gains, and are released when it has stopped gaining", () => {
+    const run = new Run({ missed: 5_000 });
+    run.runUntilDelayed();
+    for (let window = 0; window < 12; window += 1) expect(run.run(ticksPerWindow)).to.be.within(0.5, 0.7);
+    run.followerRate = 0;
+    run.run(4 * ticksPerWindow);
+    expect(run.run(3 * ticksPerWindow)).to.equal(1);
+  });
+
   it("speed up when the voter does", () => {
     const run = new Run();
     run.runUntilDelayed();
