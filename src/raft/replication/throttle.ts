@@ -15,16 +15,16 @@ import type { NodeId } from "../types.ts";
 import type { Progress } from "./progress.ts";
 
 /** A store stalls for seconds while LevelDB compacts, so rates are averaged from the start of a window, for at least this long. */
-const measureMsMin = 3_000;
+const measureMsMin = 8_000;
 /** For the same reason, a voter has this long to show that it gains under a limit. */
-const gainMsMin = 6_000;
+const gainMsMin = 10_000;
 /** A window forgets what is older than about this. */
-const windowMsMax = 15_000;
+const windowMsMax = 20_000;
 /** After this long, a limit is lifted to measure the writers' rate again. Their first burst costs the voter some of its gain. */
 const limitMsMax = 60_000;
 /** The share of their rate that writers keep. It is above one half because the measured rate is inexact. */
 const writerShare = 0.6;
-/** The slower of both rates must be this share of the faster one. The margin above `writerShare` makes a gain likely. */
+/** The voter's rate must be this share of the writers'. The margin above `writerShare` makes a gain likely. */
 const rateRatioMin = 0.75;
 /** The longest that one commit is delayed. */
 const delayMsMax = 2_000;
@@ -99,8 +99,8 @@ function advanceWindow(state: RaftState, throttle: Throttle): Throttle | null {
   }
   const elapsedMs = throttle.ticks * options.tickMs;
   if (elapsedMs < (limit === null ? measureMsMin : gainMsMin)) return throttle;
-  const isOver = limit === null ? elapsedMs >= windowMsMax : limit.ticks * options.tickMs >= limitMsMax;
-  if (isOver) return startWindow(state, null);
+  if (limit !== null && limit.ticks * options.tickMs >= limitMsMax) return startWindow(state, null);
+  if (elapsedMs >= windowMsMax) return halveWindow(state, throttle, voters);
 
   const position = bytesUpTo(log.weight, log.commitIndex);
   const written = position - throttle.commitPosition;
@@ -109,29 +109,24 @@ function advanceWindow(state: RaftState, throttle: Throttle): Throttle | null {
   );
   if (limit !== null) {
     limit.bytesPerTick = Math.max(limit.bytesPerTickMin, (writerShare * acknowledged) / throttle.ticks);
-    if (acknowledged <= written) return startWindow(state, null);
-    return elapsedMs < windowMsMax ? throttle : halveWindow(state, throttle, voters);
+    return acknowledged > written ? throttle : startWindow(state, null);
   }
   // No limit for a voter that would not gain under it, or that gains fast enough without it.
-  const faster = Math.max(written, acknowledged);
-  if (Math.min(written, acknowledged) <= rateRatioMin * faster) return throttle;
-  const bytesPerTick = (writerShare * faster) / throttle.ticks;
+  if (acknowledged <= rateRatioMin * written || writerShare * acknowledged >= written) return throttle;
+  const bytesPerTick = (writerShare * written) / throttle.ticks;
   note(state, `limits commits to ${Math.round(bytesPerTick)} bytes per tick: a lagging voter is catching up`);
   const bucket = { bytesPerTick, creditBytes: bytesPerTick, chargedPosition: position };
   return startWindow(state, { ticks: 0, bytesPerTickMin: bytesPerTick, ...bucket });
 }
 
-/** Moves the start of the window to its middle. The averages stay, so one pause of the voter does not end the limit. */
+/** Moves the start of the window to its middle. The averages stay, so one pause of a store decides nothing. */
 function halveWindow({ log }: RaftState, throttle: Throttle, voters: readonly Progress[]): Throttle {
   const middle = (start: number, index: number): number => (start + bytesUpTo(log.weight, index)) / 2;
-  return {
-    ticks: throttle.ticks / 2,
-    commitPosition: middle(throttle.commitPosition, log.commitIndex),
-    matchPositions: new Map(
-      voters.map(({ id, matchIndex }) => [id, middle(throttle.matchPositions.get(id) ?? 0, matchIndex)]),
-    ),
-    limit: throttle.limit,
-  };
+  const matchPositions = new Map(
+    voters.map(({ id, matchIndex }) => [id, middle(throttle.matchPositions.get(id) ?? 0, matchIndex)]),
+  );
+  const commitPosition = middle(throttle.commitPosition, log.commitIndex);
+  return { ticks: throttle.ticks / 2, commitPosition, matchPositions, limit: throttle.limit };
 }
 
 /** The responsive voters that are catching up from the log, and lack more than `lagBytes` of what is committed. */
