@@ -5,7 +5,7 @@
  * Every function here throws `StorageError` when the disk refuses; whether the bytes are there is then unknown.
  */
 
-import { mkdir, open, rename, rm, stat } from "node:fs/promises";
+import { mkdir, open, readFile, rename, rm, stat } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { StorageError } from "../errors/balsa-error.ts";
@@ -14,6 +14,16 @@ import { isError } from "../errors/caught.ts";
 /** Only the owner has access to what Balsa creates. The umask is left alone: it belongs to the embedding program. */
 export const privateFileMode = 0o600;
 export const privateDirectoryMode = 0o700;
+
+/** The file's text; null if there is no such file. */
+export async function readTextIfPresent(path: string): Promise<string | null> {
+  try {
+    return await readFile(path, "utf8");
+  } catch (cause) {
+    if (errorCode(cause) === "ENOENT") return null;
+    throw new StorageError(`cannot read ${path}: ${errorCode(cause)}`, { cause });
+  }
+}
 
 /** Replaces the file by `bytes`: whoever reads it, also after a crash, finds all of the old or all of the new. Durable when it resolves. */
 export async function writeFileDurably(path: string, bytes: Uint8Array): Promise<void> {

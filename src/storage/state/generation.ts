@@ -7,11 +7,10 @@
  * replaced by renaming. What it does not name is removed when the state is opened.
  */
 
-import { readdir, readFile, realpath } from "node:fs/promises";
+import { readdir, realpath } from "node:fs/promises";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
-import { StorageError } from "../../errors/balsa-error.ts";
-import { errorCode, makeDirectoryDurably, removeDurably, writeFileDurably } from "../files.ts";
+import { makeDirectoryDurably, readTextIfPresent, removeDurably, writeFileDurably } from "../files.ts";
 
 const currentName = "CURRENT";
 const currentPattern = /^balsa-state 1 generation (\d{1,15}) ([0-9a-f]{8})\n$/;
@@ -19,14 +18,8 @@ const generationPattern = /^\d{1,15}$/;
 
 /** The generation that CURRENT names; null when there is none, or it is damaged: the state is then rebuilt. */
 export async function readCurrentGeneration(stateDirectory: string): Promise<number | null> {
-  const path = join(stateDirectory, currentName);
-  let text: string;
-  try {
-    text = await readFile(path, "utf8");
-  } catch (cause) {
-    if (errorCode(cause) === "ENOENT") return null;
-    throw new StorageError(`cannot read ${path}: ${errorCode(cause)}`, { cause });
-  }
+  const text = await readTextIfPresent(join(stateDirectory, currentName));
+  if (text === null) return null;
   const number = currentPattern.exec(text)?.[1];
   return number !== undefined && currentText(Number(number)) === text ? Number(number) : null;
 }

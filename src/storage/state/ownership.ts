@@ -7,13 +7,11 @@
  * are recognized by their members: incarnations are random, so no other cluster lists this directory's.
  */
 
-import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
-import { StorageError } from "../../errors/balsa-error.ts";
 import type { Configuration, EntryId, SnapshotMetadata } from "../../raft/types.ts";
 import type { NodeIdentity } from "../data-directory.ts";
-import { errorCode, removeDurably, writeFileDurably } from "../files.ts";
+import { readTextIfPresent, removeDurably, writeFileDurably } from "../files.ts";
 import { decodeHeader, fixedHeadBytes, headerBytesOf, SnapshotFormatError } from "../snapshot/format.ts";
 import type { SnapshotDirectory } from "../snapshot/snapshot-directory.ts";
 
@@ -22,14 +20,8 @@ const textPattern = /^balsa-cluster 1 (\S+) [0-9a-f]{8}\n$/;
 
 /** The cluster id that a generation's directory names. Null if the file is missing or damaged. */
 export async function readClusterId(generationPath: string): Promise<string | null> {
-  const path = join(generationPath, fileName);
-  let text: string;
-  try {
-    text = await readFile(path, "utf8");
-  } catch (cause) {
-    if (errorCode(cause) === "ENOENT") return null;
-    throw new StorageError(`cannot read ${path}: ${errorCode(cause)}`, { cause });
-  }
+  const text = await readTextIfPresent(join(generationPath, fileName));
+  if (text === null) return null;
   const clusterId = textPattern.exec(text)?.[1];
   return clusterId !== undefined && textOf(clusterId) === text ? clusterId : null;
 }
@@ -41,7 +33,7 @@ export async function writeClusterId(generationPath: string, clusterId: string):
 
 /**
  * Whether the members include this directory. They do not in another cluster, but also not before this node joined or after
- * its removal. A member that `2e3d62e` added may have no incarnation: then its id has to do.
+ * its removal. A member that version 0.1 added may have no incarnation: then its id has to do.
  */
 export function listsOwner({ members }: Configuration, { nodeId, incarnation }: NodeIdentity): boolean {
   if (Object.keys(members).length === 0) return true;
