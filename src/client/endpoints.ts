@@ -130,7 +130,7 @@ const loopback = /^(?:[^/]*@)?(?:localhost|127(?:\.\d{1,3}){3}|\[::1\])(?::\d*)?
 function parseEndpoint(given: string, protocols: readonly string[], { tls, token }: Access): URL {
   // An URL object will do, too.
   const text = String(given);
-  // Nobody on the way is to read a token or a password because a scheme was left out.
+  // A missing scheme must not expose a token or a password on the network.
   const hasSecret = token !== undefined || /^[^/]*@/.test(text);
   const isSecure = tls !== undefined || (hasSecret && !loopback.test(text));
   const full = text.includes("://") ? text : `${isSecure ? "https" : "http"}://${text}`;

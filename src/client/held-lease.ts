@@ -62,7 +62,7 @@ export class HeldLease implements AsyncDisposable {
 
   /**
    * Fires when the lease is lost; not when it is released. Its reason is a BalsaError `LEASE_NOT_FOUND`, or
-   * `UNAUTHENTICATED` if the token is no longer accepted. While the lease is held, whoever listens keeps the program
+   * `UNAUTHENTICATED` if the token is no longer accepted. While the lease is held, a listener keeps the program
    * running; the lease alone does not.
    */
   get lost(): AbortSignal {

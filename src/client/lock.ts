@@ -36,7 +36,7 @@ export class Lock implements AsyncDisposable {
   /**
    * Fires when the lock can no longer be relied on: its lease may have ended, its key was deleted, or the cluster was
    * replaced. Its reason is a BalsaError `LEASE_NOT_FOUND`, or `UNAUTHENTICATED` if the token is no longer accepted.
-   * Whoever listens keeps the program running until the lock is released or lost; the lock alone does not.
+   * A listener keeps the program running until the lock is released or lost; the lock alone does not.
    */
   get lost(): AbortSignal {
     return this.#held.lost;

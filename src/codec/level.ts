@@ -7,7 +7,7 @@ import type { Command, Operation } from "../kv/command.ts";
 import type { SettingSpace } from "../kv/setting.ts";
 
 /**
- * The highest. Level 1 is what commit 2e3d62e reads; level 2 has what nodes remember of each other
+ * The highest. Level 1 is what version 0.1 reads; level 2 has what nodes remember of each other
  * (`src/raft/set-back/witness.ts`); level 3 has write sessions (`src/kv/write-session.ts`), and commands that end many leases;
  * level 4 has settings (`src/kv/setting.ts`), and commands that say which token they were sent with. The docs list what
  * level 5 has.

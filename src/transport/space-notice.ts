@@ -2,7 +2,7 @@
  * @module
  * Which members are short of disk space: a member tells its leader of itself, and the leader all others.
  *
- * On the wire it is an answer to an inspection that nobody asked for. So nodes of commit 2e3d62e pass over it, and it
+ * On the wire it is an answer to an inspection that nobody asked for. So nodes of version 0.1 pass over it, and it
  * needs no level of its own: ids of inspections begin at 1.
  */
 

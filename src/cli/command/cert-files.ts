@@ -44,7 +44,7 @@ export async function hostsIn(cert: string): Promise<readonly string[]> {
   return names.flatMap((name) => /^(?:DNS|IP Address):(.+)$/.exec(name)?.[1] ?? []);
 }
 
-/** Nobody but the owner may read the key, at no moment. Each file is replaced as a whole; a link to it stays. */
+/** Only the owner can ever read the key. Each file is replaced atomically; a link to it stays. */
 export async function writePair(files: PairFiles, { certificate, key }: KeyPair): Promise<void> {
   await mkdir(dirname(files.cert), { recursive: true });
   const parts = [

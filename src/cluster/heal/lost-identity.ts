@@ -52,7 +52,7 @@ export async function healIdentity(options: NodeOptions, calls: NodeCalls): Prom
   await beginAnew(directory, { nodeId: id, incarnation: newIncarnation(), ...found });
   say(
     "error",
-    `${what}, and so is the watermark: ${id} joins anew; what was damaged is kept as *.damaged until it is ready`,
+    `${what}, and so is the watermark: ${id} joins as a new member; what was damaged is kept as *.damaged until it is ready`,
   );
   return true;
 }

@@ -40,7 +40,7 @@ export interface HttpAnswer {
 }
 
 /**
- * `refused`: nobody listens there. `silent`: it took too long. `tooLarge`: more than `bodyBytesMax`. `certificate`: the
+ * `refused`: the port is closed. `silent`: it took too long. `tooLarge`: more than `bodyBytesMax`. `certificate`: the
  * server's certificate failed verification.
  */
 export type CallFailure = "refused" | "silent" | "tooLarge" | "certificate" | "broken";
