@@ -1,7 +1,7 @@
 /**
  * @module
  * `npm test [-- PLACE...]`: runs the tests in these files or folders of `test`, or all of them. What is neither is
- * mocha's, as in `npm test -- test/kv --grep lease`. Files run in parallel, unless `--no-parallel` is given.
+ * mocha's, as in `npm test -- test/unit/kv --grep lease`. Files run in parallel, unless `--no-parallel` is given.
  */
 
 import { spawnSync } from "node:child_process";

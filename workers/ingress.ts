@@ -1,5 +1,5 @@
-import { runActor } from "../src/actor/entry.ts";
-import { startIngress } from "../src/actors/ingress/start.ts";
 import { shortForms } from "../src/actors/protocol/short-forms.ts";
+import { runActor } from "../src/actors/runtime/entry.ts";
+import { startIngress } from "../src/server/start.ts";
 
 runActor(startIngress, shortForms);

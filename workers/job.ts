@@ -4,4 +4,4 @@
  */
 
 export { inflateBlock, inspectSnapshot } from "../src/storage/snapshot/job.ts";
-export { inspectTable } from "../src/storage/state/table-file.ts";
+export { inspectTable } from "../src/storage/state/verify/table-file.ts";

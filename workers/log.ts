@@ -1,5 +1,5 @@
-import { runActor } from "../src/actor/entry.ts";
 import { startLog } from "../src/actors/log/start.ts";
 import { shortForms } from "../src/actors/protocol/short-forms.ts";
+import { runActor } from "../src/actors/runtime/entry.ts";
 
 runActor(startLog, shortForms);

@@ -7,17 +7,17 @@
 import { cpus } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { describeMachine, doubtAfter, MachineLoad } from "../report/machine-load.ts";
-import { narrated, type Say } from "../report/narrator.ts";
-import { Stage } from "../stage.ts";
-import { autocannonTool } from "./autocannon.ts";
-import { buildOf } from "./build.ts";
+import { buildOf } from "../stage/build.ts";
+import { autocannonTool } from "../stage/load/autocannon.ts";
+import { connections } from "../stage/load/scenario.ts";
+import { findWrk } from "../stage/load/wrk.ts";
+import { describeMachine, doubtAfter, MachineLoad } from "../stage/machine-load.ts";
+import { narrated, type Say } from "../stage/narrator.ts";
+import { Stage } from "../stage/stage.ts";
 import { type Comparison, renderComparison } from "./comparison.ts";
 import type { AgainstOptions } from "./options.ts";
-import { connections } from "./scenario.ts";
 import { compare, openSide, sliceSeconds } from "./slices.ts";
 import { valueBytes } from "./target.ts";
-import { findWrk } from "./wrk.ts";
 
 const root = fileURLToPath(new URL("../../../", import.meta.url));
 

@@ -8,14 +8,15 @@
 import { readFileSync } from "node:fs";
 import { cpus } from "node:os";
 import { join } from "node:path";
-import { describeMachine, doubtAfter, MachineLoad } from "../report/machine-load.ts";
-import { narrated, type Say } from "../report/narrator.ts";
-import { leaderOf, Stage, type StagedNode } from "../stage.ts";
-import { formatCount, median, renderTable } from "../table.ts";
-import { autocannonTool } from "./autocannon.ts";
+import { startHello } from "../stage/hello.ts";
+import { autocannonTool } from "../stage/load/autocannon.ts";
+import { connections, type LoadTool, type Measurement, type Scenario } from "../stage/load/scenario.ts";
+import { findWrk } from "../stage/load/wrk.ts";
+import { describeMachine, doubtAfter, MachineLoad } from "../stage/machine-load.ts";
+import { narrated, type Say } from "../stage/narrator.ts";
+import { leaderOf, Stage, type StagedNode } from "../stage/stage.ts";
+import { formatCount, median, renderTable } from "../stage/table.ts";
 import { startEtcd } from "./etcd.ts";
-import { startHello } from "./hello.ts";
-import { connections, type LoadTool, type Measurement, type Scenario } from "./scenario.ts";
 import {
   isPut,
   prefill,
@@ -27,7 +28,6 @@ import {
   warmUpOf,
   warmUpSeconds,
 } from "./target.ts";
-import { findWrk } from "./wrk.ts";
 
 const rounds = 4;
 const seconds = 1;

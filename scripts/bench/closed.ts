@@ -3,14 +3,14 @@
  * `npm run bench -- --closed`: what TLS on both ports and tokens cost, against the same cluster without them.
  */
 
-import { DoorsCluster } from "../prove/doors-cluster.ts";
-import { describeMachine, doubtAfter, MachineLoad } from "../report/machine-load.ts";
-import { narrated, type Say } from "../report/narrator.ts";
-import { Stage } from "../stage.ts";
-import { autocannonTool } from "./autocannon.ts";
+import { DoorsCluster } from "../stage/auth-cluster.ts";
+import { autocannonTool } from "../stage/load/autocannon.ts";
+import { findWrk } from "../stage/load/wrk.ts";
+import { describeMachine, doubtAfter, MachineLoad } from "../stage/machine-load.ts";
+import { narrated, type Say } from "../stage/narrator.ts";
+import { Stage } from "../stage/stage.ts";
 import { type Comparison, renderComparison } from "./comparison.ts";
 import { compare, openSide, type Side, sideOf } from "./slices.ts";
-import { findWrk } from "./wrk.ts";
 
 /** Each slice begins with 64 handshakes, which programs that keep their connections do not pay again and again. */
 const sliceSeconds = 5;

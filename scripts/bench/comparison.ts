@@ -3,8 +3,8 @@
  * What slices of two builds, measured in pairs, say of one against the other.
  */
 
-import { formatCount, median, renderTable } from "../table.ts";
-import type { Measurement } from "./scenario.ts";
+import type { Measurement } from "../stage/load/scenario.ts";
+import { formatCount, median, renderTable } from "../stage/table.ts";
 import { formatSpread, spreadOf } from "./spread.ts";
 
 export interface Slice extends Measurement {

@@ -6,8 +6,8 @@
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { freePorts } from "../ports.ts";
-import { pause, until } from "../stage.ts";
+import { freePorts } from "../stage/ports.ts";
+import { pause, until } from "../stage/stage.ts";
 
 const members = 3;
 const healthyMsMax = 20_000;

@@ -4,16 +4,16 @@
  * connections or watches.
  */
 
-import { processorMs } from "../processor-time.ts";
-import { WatchCrowd } from "../prove/watch-crowd.ts";
-import { describeMachine, doubtAfter, MachineLoad } from "../report/machine-load.ts";
-import { narrated, type Say } from "../report/narrator.ts";
-import { leaderOf, Stage, type StagedNode } from "../stage.ts";
-import { formatCount, formatMs, renderTable } from "../table.ts";
-import { autocannonTool } from "./autocannon.ts";
-import { cycleKeys, type LoadTool, type Measurement, type Scenario } from "./scenario.ts";
+import { autocannonTool } from "../stage/load/autocannon.ts";
+import { cycleKeys, type LoadTool, type Measurement, type Scenario } from "../stage/load/scenario.ts";
+import { WatchCrowd } from "../stage/load/watch-crowd.ts";
+import { findWrk } from "../stage/load/wrk.ts";
+import { describeMachine, doubtAfter, MachineLoad } from "../stage/machine-load.ts";
+import { narrated, type Say } from "../stage/narrator.ts";
+import { processorMs } from "../stage/processor-time.ts";
+import { leaderOf, Stage, type StagedNode } from "../stage/stage.ts";
+import { formatCount, formatMs, renderTable } from "../stage/table.ts";
 import { prefill, putWarmUpSeconds, valueBytes, warmUpSeconds } from "./target.ts";
-import { findWrk } from "./wrk.ts";
 
 const measuredSeconds = 5;
 

@@ -4,11 +4,11 @@
  * minute, meets both.
  */
 
-import { processorMs } from "../processor-time.ts";
-import type { Say } from "../report/narrator.ts";
-import { leaderOf, pause, type Stage, type StagedNode } from "../stage.ts";
+import type { LoadTool } from "../stage/load/scenario.ts";
+import type { Say } from "../stage/narrator.ts";
+import { processorMs } from "../stage/processor-time.ts";
+import { leaderOf, pause, type Stage, type StagedNode } from "../stage/stage.ts";
 import type { ComparedSlices, Slice } from "./comparison.ts";
-import type { LoadTool } from "./scenario.ts";
 import { isPut, prefill, type Target, targetsAt, warmUpOf } from "./target.ts";
 
 export const sliceSeconds = 1;

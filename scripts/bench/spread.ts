@@ -3,7 +3,7 @@
  * What many measurements of one ratio say together, without assuming how they are distributed.
  */
 
-import { median } from "../table.ts";
+import { median } from "../stage/table.ts";
 
 /** Both ends inclusive. */
 export interface Interval {

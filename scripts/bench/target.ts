@@ -3,8 +3,8 @@
  * What is measured of three nodes, and what they are given before.
  */
 
-import { formatCount } from "../table.ts";
-import { cycleKeys, type Scenario } from "./scenario.ts";
+import { cycleKeys, type Scenario } from "../stage/load/scenario.ts";
+import { formatCount } from "../stage/table.ts";
 
 export const valueBytes = 256;
 export const value: string = "v".repeat(valueBytes);

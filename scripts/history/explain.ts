@@ -3,7 +3,7 @@
  * The verdict over a history in words, and for one that is not linearizable, which operations contradict each other.
  */
 
-import { formatCount, renderTable } from "../table.ts";
+import { formatCount, renderTable } from "../stage/table.ts";
 import type { Report, Violation } from "./check.ts";
 import { describeAction, isUnknown, type Operation } from "./operation.ts";
 

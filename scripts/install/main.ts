@@ -8,7 +8,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { messageOf } from "../../src/errors/caught.ts";
+import { messageOf } from "../../src/base/errors/caught.ts";
 import { checkTypes, Skipped, tryWay } from "./project.ts";
 import { cloneTo, packClone } from "./source.ts";
 import { ways } from "./ways.ts";

@@ -5,7 +5,7 @@
 
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { messageOf } from "../../src/errors/caught.ts";
+import { messageOf } from "../../src/base/errors/caught.ts";
 import { runCommand } from "./command.ts";
 import { commonProgram, typedProgram } from "./program.ts";
 import type { Source } from "./source.ts";

@@ -3,9 +3,9 @@
  * What an experiment is: a claim of docs/guarantees.md, what is done to real processes, and what that shows.
  */
 
-import type { Stage } from "../stage.ts";
-import { formatCount } from "../table.ts";
-import type { Verdict } from "./load-protocol.ts";
+import type { Verdict } from "../stage/load/load-protocol.ts";
+import type { Stage } from "../stage/stage.ts";
+import { formatCount } from "../stage/table.ts";
 
 /** One thing that the claim says, and whether it was seen. */
 export interface Check {

@@ -4,32 +4,32 @@
  */
 
 import { pathToFileURL } from "node:url";
-import { describeMachine, doubtAfter, MachineLoad } from "../report/machine-load.ts";
-import { narrated, type Say } from "../report/narrator.ts";
-import { Stage } from "../stage.ts";
-import { formatMs, renderTable } from "../table.ts";
-import { backup } from "./backup.ts";
-import { partitions } from "./broken-network.ts";
-import { cache } from "./cache.ts";
-import { clients } from "./clients.ts";
-import { doors } from "./doors.ts";
-import { exactlyOnce } from "./exactly-once.ts";
+import { describeMachine, doubtAfter, MachineLoad } from "../stage/machine-load.ts";
+import { narrated, type Say } from "../stage/narrator.ts";
+import { Stage } from "../stage/stage.ts";
+import { formatMs, renderTable } from "../stage/table.ts";
+import { doors } from "./auth/auth.ts";
 import type { Check, Experiment, RunOptions } from "./experiment.ts";
-import { failover } from "./failover.ts";
-import { heal } from "./heal.ts";
-import { isolation } from "./isolation.ts";
-import { leases } from "./leases.ts";
-import { linearizable } from "./linearizable.ts";
-import { membership } from "./membership.ts";
-import { overload } from "./overload.ts";
-import { quickstart } from "./quickstart.ts";
-import { ranges } from "./ranges.ts";
-import { restart } from "./restart.ts";
-import { stalls } from "./stalls.ts";
-import { steady } from "./steady.ts";
-import { upgrade } from "./upgrade.ts";
-import { watch } from "./watch.ts";
-import { watchers } from "./watchers.ts";
+import { backup } from "./faults/backup.ts";
+import { partitions } from "./faults/broken-network.ts";
+import { exactlyOnce } from "./faults/exactly-once.ts";
+import { failover } from "./faults/failover.ts";
+import { heal } from "./faults/heal.ts";
+import { linearizable } from "./faults/linearizable.ts";
+import { membership } from "./faults/membership.ts";
+import { restart } from "./faults/restart.ts";
+import { stalls } from "./faults/stalls.ts";
+import { upgrade } from "./faults/upgrade.ts";
+import { cache } from "./features/cache.ts";
+import { leases } from "./features/leases.ts";
+import { quickstart } from "./features/quickstart.ts";
+import { watch } from "./features/watch.ts";
+import { watchers } from "./features/watchers.ts";
+import { clients } from "./http-clients/clients.ts";
+import { isolation } from "./load/isolation.ts";
+import { overload } from "./load/overload.ts";
+import { ranges } from "./load/ranges.ts";
+import { steady } from "./load/steady.ts";
 
 export const experiments: readonly Experiment[] = [
   quickstart,

@@ -8,7 +8,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { messageOf } from "../../src/errors/caught.ts";
+import { messageOf } from "../../src/base/errors/caught.ts";
 import { LoopDisk } from "./loop-disk.ts";
 
 /** The source beside this file's own, which stays where it is when the project is compiled. */

@@ -3,8 +3,8 @@
  * What shows that power cuts are some: after one, a node whose syncs do nothing must have lost what it acknowledged.
  */
 
-import { Load, verifyOn } from "../prove/load.ts";
-import { pause, type Stage, until } from "../stage.ts";
+import { Load, verifyOn } from "../stage/load/load.ts";
+import { pause, type Stage, until } from "../stage/stage.ts";
 import type { Abilities } from "./abilities.ts";
 import { cutPowerOf } from "./disk-damages.ts";
 import { placeNodes } from "./placed-nodes.ts";

@@ -5,7 +5,7 @@
 
 import { execFileSync } from "node:child_process";
 import { readdirSync } from "node:fs";
-import { pause } from "../stage.ts";
+import { pause } from "../stage/stage.ts";
 import type { Damage, Inflicted } from "./damages.ts";
 import type { Faults } from "./disk-faults.ts";
 import type { KeptNode } from "./kept-node.ts";

@@ -14,7 +14,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import type { Random, Turns } from "../random.ts";
+import type { Random, Turns } from "../stage/random.ts";
 
 const cutBytes = 10 * 1024;
 const nobody = 65_534;

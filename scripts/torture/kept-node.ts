@@ -5,8 +5,8 @@
 
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { listMembers } from "../prove/member-calls.ts";
-import type { StagedNode } from "../stage.ts";
+import { listMembers } from "../stage/member-calls.ts";
+import type { StagedNode } from "../stage/stage.ts";
 import type { DiskFaults } from "./disk-faults.ts";
 import type { LoopDisk } from "./loop-disk.ts";
 

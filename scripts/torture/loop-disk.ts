@@ -8,7 +8,7 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, statfsSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { until } from "../stage.ts";
+import { until } from "../stage/stage.ts";
 
 /** What nobody syncs stays in memory for ten minutes. */
 const mountOptions = "loop,commit=600,errors=remount-ro";

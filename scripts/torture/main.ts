@@ -6,10 +6,10 @@
 import { spawn, spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { messageOf } from "../../src/errors/caught.ts";
-import { describeMachine } from "../report/machine-load.ts";
-import { narrated } from "../report/narrator.ts";
-import { Stage } from "../stage.ts";
+import { messageOf } from "../../src/base/errors/caught.ts";
+import { describeMachine } from "../stage/machine-load.ts";
+import { narrated } from "../stage/narrator.ts";
+import { Stage } from "../stage/stage.ts";
 import { probe } from "./abilities.ts";
 import { cutWithoutSyncs } from "./control.ts";
 import { type Damage, damages } from "./damages.ts";

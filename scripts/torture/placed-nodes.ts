@@ -4,8 +4,8 @@
  */
 
 import { join } from "node:path";
-import { freePorts } from "../ports.ts";
-import type { Stage } from "../stage.ts";
+import { freePorts } from "../stage/ports.ts";
+import type { Stage } from "../stage/stage.ts";
 import { type Abilities, withoutOverride } from "./abilities.ts";
 import { DiskFaults } from "./disk-faults.ts";
 import { KeptNode } from "./kept-node.ts";

@@ -3,7 +3,7 @@
  * What a run of damages has shown: a row for each kind, and each one that was not as it should be.
  */
 
-import { formatCount, formatMs, median, renderTable } from "../table.ts";
+import { formatCount, formatMs, median, renderTable } from "../stage/table.ts";
 import type { Control } from "./control.ts";
 import type { Outcome } from "./torture.ts";
 

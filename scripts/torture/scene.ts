@@ -3,8 +3,8 @@
  * What a damage is done to: nodes under load, one of which it hits first.
  */
 
-import type { Random, Turns } from "../random.ts";
-import { leaderOf, pause, type Stage, until } from "../stage.ts";
+import type { Random, Turns } from "../stage/random.ts";
+import { leaderOf, pause, type Stage, until } from "../stage/stage.ts";
 import type { KeptNode } from "./kept-node.ts";
 
 const votesMsMax = 90_000;

@@ -3,12 +3,12 @@
  * One damage after the other to a cluster under load; after each, every acknowledged write is read on every node.
  */
 
-import { messageOf } from "../../src/errors/caught.ts";
-import { Load, verifyOn } from "../prove/load.ts";
-import type { LoadReport } from "../prove/load-protocol.ts";
-import { balsa } from "../prove/member-calls.ts";
-import { Random, Turns } from "../random.ts";
-import { pause, type Stage, type StagedNode, until } from "../stage.ts";
+import { messageOf } from "../../src/base/errors/caught.ts";
+import { Load, verifyOn } from "../stage/load/load.ts";
+import type { LoadReport } from "../stage/load/load-protocol.ts";
+import { balsa } from "../stage/member-calls.ts";
+import { Random, Turns } from "../stage/random.ts";
+import { pause, type Stage, type StagedNode, until } from "../stage/stage.ts";
 import type { Abilities } from "./abilities.ts";
 import { removeAll } from "./copy-damages.ts";
 import type { Damage, Inflicted } from "./damages.ts";

@@ -3,9 +3,9 @@
  * The client for Node.js, over node:http.
  */
 
-import { NodeTransport } from "./node-transport.ts";
 import { type ClientOptions, StoreClient } from "./store-client.ts";
-import type { Transport } from "./transport.ts";
+import { NodeTransport } from "./transport/node-transport.ts";
+import type { Transport } from "./transport/transport.ts";
 
 export type { ClientOptions, DeleteResult, KeyValue, PutResult, TransactionOptions } from "./store-client.ts";
 

@@ -4,12 +4,12 @@
  * are those of `index.ts`.
  */
 
-import { OptionError } from "./check/option-error.ts";
-import { FetchTransport } from "./fetch-transport.ts";
 import { type ClientOptions, StoreClient } from "./store-client.ts";
+import { OptionError } from "./support/option-error.ts";
+import { FetchTransport } from "./transport/fetch-transport.ts";
 
-export { BalsaError } from "../errors/balsa-error.ts";
-export { textOf } from "./bytes.ts";
+export { BalsaError } from "../base/errors/balsa-error.ts";
+export { textOf } from "./support/bytes.ts";
 
 export class BalsaClient extends StoreClient {
   /** Throws a RangeError with the code `BAD_REQUEST` for a list or an URL or a time that cannot be used. */

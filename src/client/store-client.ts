@@ -7,12 +7,28 @@
 // Programs for browsers often do not name this library themselves, and the types would not compile.
 /// <reference lib="esnext.disposable" preserve="true" />
 
-import { errorOf, type JsonObject, jsonObjectOf, revisionIn } from "./answer.ts";
-import { bytesOf, type KeyLike, keyPath, textOf } from "./bytes.ts";
-import { CachedValues, Caches } from "./caches.ts";
-import { type CallOptions, once, read, type WriteOptions } from "./call.ts";
-import { Caller } from "./caller.ts";
-import type { Change } from "./change.ts";
+import { CachedValues, Caches } from "./api/caches.ts";
+import type { Change } from "./api/change.ts";
+import { type Item, itemOf, type KeyHead, numberIn } from "./api/item.ts";
+import { Leases } from "./api/leases.ts";
+import { Listings, type ListOptions, type Page, type PageOptions } from "./api/listing.ts";
+import { type AskCluster, Members } from "./api/members.ts";
+import { type DeleteOptions, deleteHeaders, type PutOptions, putCall } from "./api/put.ts";
+import { openSnapshot, type Snapshot, type SnapshotOptions } from "./api/snapshot.ts";
+import { Tokens } from "./api/tokens.ts";
+import {
+  isReadOnly,
+  type Transaction,
+  type TransactionResult,
+  transactionResultOf,
+  transactionToWire,
+} from "./api/transaction.ts";
+import { type Watch, type Watched, type WatchOptions, watch } from "./api/watch.ts";
+import { type CallOptions, once, read, type WriteOptions } from "./call/call.ts";
+import { Caller } from "./call/caller.ts";
+import { ClusterLink, expectStatus, jsonAt, jsonBody, storeRevisionOf } from "./call/cluster-link.ts";
+import { type KeyRange, levelPairs, queryOf, type ReadOptions, rangePairs } from "./call/range.ts";
+import { errorOf, type JsonObject, jsonObjectOf, revisionIn } from "./call/response.ts";
 import {
   checkCallOptions,
   checkDeleteOptions,
@@ -28,33 +44,17 @@ import {
 import { checkClientOptions } from "./check/client-options.ts";
 import { checkPairs } from "./check/pairs.ts";
 import { checkRange } from "./check/range.ts";
-import { about, shown } from "./check/refusal.ts";
 import { checkTransaction } from "./check/transaction.ts";
 import { checkBytes, checkKey, checkName, checkRevision } from "./check/value.ts";
-import { ClusterLink, expectStatus, jsonAt, jsonBody, storeRevisionOf } from "./cluster-link.ts";
-import { type ElectionOptions, elect, type Leader, type Leadership, leaderOf } from "./election.ts";
-import { Endpoints } from "./endpoints.ts";
-import type { Answer } from "./exchange.ts";
-import { type Item, itemOf, type KeyHead, numberIn } from "./item.ts";
-import { Leases } from "./leases.ts";
-import { Listings, type ListOptions, type Page, type PageOptions } from "./listing.ts";
-import { type Lock, lock } from "./lock.ts";
-import { type AskCluster, Members } from "./members.ts";
-import { type DeleteOptions, deleteHeaders, type PutOptions, putCall } from "./put.ts";
-import type { QueueOptions } from "./queue.ts";
-import { type KeyRange, levelPairs, queryOf, type ReadOptions, rangePairs } from "./range.ts";
-import { openSnapshot, type Snapshot, type SnapshotOptions } from "./snapshot.ts";
-import type { TlsOptions } from "./tls-options.ts";
-import { Tokens } from "./tokens.ts";
-import {
-  isReadOnly,
-  type Transaction,
-  type TransactionResult,
-  transactionResultOf,
-  transactionToWire,
-} from "./transaction.ts";
-import type { Transport } from "./transport.ts";
-import { type Watch, type Watched, type WatchOptions, watch } from "./watch.ts";
+import { type ElectionOptions, elect, type Leader, type Leadership, leaderOf } from "./recipes/election.ts";
+import { type Lock, lock } from "./recipes/lock.ts";
+import type { QueueOptions } from "./recipes/wait-queue.ts";
+import { bytesOf, type KeyLike, keyPath, textOf } from "./support/bytes.ts";
+import { about, shown } from "./support/refusal.ts";
+import type { TlsOptions } from "./support/tls-options.ts";
+import { Endpoints } from "./transport/endpoints.ts";
+import type { Answer } from "./transport/exchange.ts";
+import type { Transport } from "./transport/transport.ts";
 
 export interface ClientOptions {
   /**

@@ -3,7 +3,6 @@
  * From what an operator chose to what each actor is started with.
  */
 
-import type { ActorName } from "../actor/context.ts";
 import type {
   Addresses,
   Identity,
@@ -12,15 +11,16 @@ import type {
   RaftConfig,
   StoreConfig,
 } from "../actors/protocol/config.ts";
-import { originUrl } from "../cache/origin-url.ts";
-import type { Beginning, DataDirectory } from "../storage/data-directory.ts";
-import { defaults, nodeLimits, raftOptions, stateAgeMsMax } from "./defaults.ts";
-import type { NodeCalls } from "./node-calls.ts";
-import type { NodeCredentials } from "./node-credentials.ts";
-import type { ConnectionBounds } from "./open-files.ts";
-import type { NodeOptions } from "./options.ts";
+import type { ActorName } from "../actors/runtime/context.ts";
+import { originUrl } from "../base/cache/origin-url.ts";
+import type { Beginning, DataDirectory } from "../storage/directory/data-directory.ts";
+import type { NodeCredentials } from "./host/node-credentials.ts";
+import type { ConnectionBounds } from "./host/open-files.ts";
+import type { NodeCalls } from "./join/node-calls.ts";
+import { defaults, nodeLimits, raftOptions, stateAgeMsMax } from "./options/defaults.ts";
+import type { NodeOptions } from "./options/options.ts";
+import { programCachesOf } from "./options/program-caches.ts";
 import { packageVersion, threadEntry } from "./package-files.ts";
-import { programCachesOf } from "./program-caches.ts";
 
 export interface NodeMakings {
   readonly options: NodeOptions;

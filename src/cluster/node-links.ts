@@ -3,7 +3,7 @@
  * Which directed links between the nodes of one program are cut.
  */
 
-import type { LinkCuts } from "../actor/context.ts";
+import type { LinkCuts } from "../actors/runtime/context.ts";
 
 export class NodeLinks {
   /** Each id's group; ids that were not named are together in one group of their own. Null: no partition. */

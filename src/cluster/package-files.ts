@@ -7,9 +7,9 @@
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import type { Level as LevelClass } from "level";
-import type { ActorName } from "../actor/context.ts";
-import { StartError } from "../errors/balsa-error.ts";
-import { isError, messageOf } from "../errors/caught.ts";
+import type { ActorName } from "../actors/runtime/context.ts";
+import { StartError } from "../base/errors/balsa-error.ts";
+import { isError, messageOf } from "../base/errors/caught.ts";
 
 /** Undefined in a CommonJS bundle. Bundlers also replace it by the path on the machine that built the bundle. */
 const here: string | undefined = import.meta.url;
@@ -57,6 +57,11 @@ export function loadLevel(): typeof LevelClass {
       { cause },
     );
   }
+}
+
+/** The compiled `balsa` command. */
+export function binaryPath(): string {
+  return fileURLToPath(new URL("../cli/main.js", here));
 }
 
 export function packageVersion(): string {

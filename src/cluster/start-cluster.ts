@@ -5,22 +5,22 @@
 
 import { setMaxListeners } from "node:events";
 import { join } from "node:path";
-import type { LinkCuts } from "../actor/context.ts";
+import type { LinkCuts } from "../actors/runtime/context.ts";
+import { BalsaError, StartError } from "../base/errors/balsa-error.ts";
+import { isErrorCode } from "../base/errors/codes.ts";
 import type { BalsaClient } from "../client/balsa-client.ts";
-import { BalsaError, StartError } from "../errors/balsa-error.ts";
-import { isErrorCode } from "../errors/codes.ts";
-import { checkGroups, checkId, checkLink } from "./check-arguments.ts";
-import { checkClusterOptions } from "./check-options.ts";
-import type { Cluster, ClusterOptions } from "./cluster-options.ts";
-import { shown } from "./expectation.ts";
-import { newLocalToken } from "./local-access.ts";
+import { newLocalToken } from "./host/local-access.ts";
+import { makeOwnClient } from "./host/own-client.ts";
+import { removeDirectory, temporaryDirectory } from "./host/temporary-directory.ts";
 import { NodeLinks } from "./node-links.ts";
-import type { BalsaNode, StartOptions } from "./options.ts";
-import { makeOwnClient } from "./own-client.ts";
+import { checkGroups, checkId, checkLink } from "./options/check-arguments.ts";
+import { checkClusterOptions } from "./options/check-options.ts";
+import type { Cluster, ClusterOptions } from "./options/cluster-options.ts";
+import { shown } from "./options/expectation.ts";
+import type { BalsaNode, StartOptions } from "./options/options.ts";
+import { programWords } from "./options/words.ts";
 import type { RunningNode } from "./running-node.ts";
 import { startNodeIn } from "./start-node-in.ts";
-import { removeDirectory, temporaryDirectory } from "./temporary-directory.ts";
-import { programWords } from "./words.ts";
 
 const leaderWaitMsMax = 30_000;
 const leaderPollMs = 5;

@@ -4,35 +4,35 @@
  */
 
 import { stat } from "node:fs/promises";
-import type { LinkCuts } from "../actor/context.ts";
-import { isActorThread } from "../actor/thread.ts";
-import { openModeWarning } from "../backup/open-mode.ts";
-import { LostDataError, StartError } from "../errors/balsa-error.ts";
-import { type DataDirectory, makeDataDirectory, openDataDirectory } from "../storage/data-directory.ts";
-import { requireReadable } from "../storage/readable.ts";
-import { addressesOf } from "./addresses.ts";
-import { scheduleBackups } from "./backup-schedule.ts";
-import { healSilenceMs, voteHoldMs } from "./defaults.ts";
-import { claimDirectory } from "./directory-claim.ts";
+import type { LinkCuts } from "../actors/runtime/context.ts";
+import { isActorThread } from "../actors/runtime/thread.ts";
+import { LostDataError, StartError } from "../base/errors/balsa-error.ts";
+import { openModeWarning } from "../storage/backup/open-mode.ts";
+import { type DataDirectory, makeDataDirectory, openDataDirectory } from "../storage/directory/data-directory.ts";
+import { requireReadable } from "../storage/directory/readable.ts";
+import { scheduleBackups } from "./backup/backup-schedule.ts";
 import { heal } from "./heal/heal.ts";
 import { whileHealing } from "./heal/lock.ts";
 import { healIdentity } from "./heal/lost-identity.ts";
 import { readRecord } from "./heal/record.ts";
 import { removeSetAside } from "./heal/set-aside.ts";
 import { showingRepair } from "./heal/show-repair.ts";
-import { identify } from "./identify.ts";
-import { newLocalToken } from "./local-access.ts";
-import { NodeCalls } from "./node-calls.ts";
-import { NodeCredentials } from "./node-credentials.ts";
-import { chooseBounds } from "./open-files.ts";
-import type { LogLine, NodeOptions, StartOptions } from "./options.ts";
+import { claimDirectory } from "./host/directory-claim.ts";
+import { newLocalToken } from "./host/local-access.ts";
+import { NodeCredentials } from "./host/node-credentials.ts";
+import { chooseBounds } from "./host/open-files.ts";
+import { requireNodeJs } from "./host/runtime.ts";
+import { removeDirectory } from "./host/temporary-directory.ts";
+import { renewVoteHold } from "./host/vote-hold.ts";
+import { identify } from "./join/identify.ts";
+import { NodeCalls } from "./join/node-calls.ts";
+import { addressesOf } from "./options/addresses.ts";
+import { healSilenceMs, voteHoldMs } from "./options/defaults.ts";
+import type { LogLine, NodeOptions, StartOptions } from "./options/options.ts";
+import { completeOptions } from "./options/start-options.ts";
+import { programWords, type Words } from "./options/words.ts";
 import { loadLevel } from "./package-files.ts";
 import { RunningNode } from "./running-node.ts";
-import { requireNodeJs } from "./runtime.ts";
-import { completeOptions } from "./start-options.ts";
-import { removeDirectory } from "./temporary-directory.ts";
-import { renewVoteHold } from "./vote-hold.ts";
-import { programWords, type Words } from "./words.ts";
 
 /** What a node is started among. */
 export interface Place {

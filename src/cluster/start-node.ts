@@ -3,10 +3,10 @@
  * How a program or the command line starts one node. Its types are packed, so they name no internal ones.
  */
 
-import { checkNodeOptions } from "./check-options.ts";
-import type { BalsaNode, NodeOptions, StartOptions } from "./options.ts";
+import { checkNodeOptions } from "./options/check-options.ts";
+import type { BalsaNode, NodeOptions, StartOptions } from "./options/options.ts";
+import { flagWords } from "./options/words.ts";
 import { alone, startNodeIn } from "./start-node-in.ts";
-import { flagWords } from "./words.ts";
 
 /**
  * Starts a node; it listens when this resolves, and serves once `ready()` does.

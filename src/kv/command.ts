@@ -2,7 +2,7 @@
  * @module
  * What a client's write becomes: a command in the log (docs/architecture/data-model.md).
  *
- * What a command is on disk and wire is said in src/codec/command.ts.
+ * What a command is on disk and wire is said in src/storage/format/command.ts.
  */
 
 import type { SettingChange } from "./setting.ts";

@@ -3,7 +3,7 @@
  * What became of a command, as the node that proposed it learns.
  */
 
-import { isBytes } from "./bytes.ts";
+import { isBytes } from "./rows/bytes.ts";
 import type { KeyItem } from "./state-view.ts";
 
 /** Of one operation of a transaction, in the same place. */

@@ -4,13 +4,13 @@
  * history, and are never listed with keys. Each node holds all of them in memory, so their number and bytes are bounded.
  */
 
-import { compareBytes, keyName, settingKey, settingNamesKey } from "./keys.ts";
 import type { MachineLimits } from "./limits.ts";
-import type { Crc32 } from "./record.ts";
 import type { Result } from "./result.ts";
-import type { Row, RowReader } from "./row.ts";
-import { decodeNames, decodeSetting, encodeNames, encodeSetting, type SettingNames } from "./setting-row.ts";
-import type { StagedRows } from "./staged-rows.ts";
+import { compareBytes, keyName, settingKey, settingNamesKey } from "./rows/keys.ts";
+import type { Crc32 } from "./rows/record.ts";
+import type { Row, RowReader } from "./rows/row.ts";
+import { decodeNames, decodeSetting, encodeNames, encodeSetting, type SettingNames } from "./rows/setting-row.ts";
+import type { StagedRows } from "./rows/staged-rows.ts";
 
 /** What the documents are of. Each kind has bounds of its own, so that none takes another's room. */
 export const settingSpaces = ["tokens", "caches"] as const;

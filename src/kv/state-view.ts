@@ -4,8 +4,8 @@
  * writing.
  */
 
-import type { ChangePosition } from "./keys.ts";
 import type { Result } from "./result.ts";
+import type { ChangePosition } from "./rows/keys.ts";
 import type { Setting } from "./setting.ts";
 import type { KeyRange, Order, Transaction } from "./transaction.ts";
 

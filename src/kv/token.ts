@@ -5,9 +5,9 @@
  * `[version, SHA-256 of the secret, end in milliseconds since 1970 or 0, observe, admin, prefixes to read, prefixes to write]`
  */
 
-import { isBytes } from "./bytes.ts";
-import type { Rights } from "./right.ts";
-import type { ResultCodec } from "./session.ts";
+import type { ResultCodec } from "./machine/idempotency.ts";
+import type { Rights } from "./permission.ts";
+import { isBytes } from "./rows/bytes.ts";
 
 export interface Token {
   readonly hash: Uint8Array;

@@ -3,7 +3,7 @@
  * Transactions: compares, and what is done when they all hold or when one does not.
  */
 
-import { compareBytes } from "./keys.ts";
+import { compareBytes } from "./rows/keys.ts";
 
 /** Keys in [from, to), in order of bytes. An empty `from` is below every key, `to` null above every key. */
 export interface KeyRange {

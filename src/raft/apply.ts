@@ -8,7 +8,7 @@ import { askEntries } from "./log/ask-entries.ts";
 import { appliableIndex, bytesOf, sliceLog } from "./log/log.ts";
 import { termAt } from "./log/term-runs.ts";
 import { onConfigurationApplied } from "./members/membership.ts";
-import { remember } from "./set-back/witness.ts";
+import { remember } from "./rollback/witness.ts";
 import type { RaftState } from "./state.ts";
 import type { Entry, LogIndex } from "./types.ts";
 

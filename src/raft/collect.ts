@@ -14,8 +14,8 @@ import { beginReadRound } from "./reads/read-index.ts";
 import { notePace } from "./replication/commit-notice.ts";
 import { sendDueRound } from "./replication/heartbeat-request.ts";
 import { replicatedIndex, sendDueAppends } from "./replication/replication.ts";
-import { announceHistory } from "./set-back/contradiction.ts";
-import { continueInquiry } from "./set-back/inquiry.ts";
+import { announceHistory } from "./rollback/contradiction.ts";
+import { continueInquiry } from "./rollback/inquiry.ts";
 import type { RaftState } from "./state.ts";
 
 /** How a turn ends. */

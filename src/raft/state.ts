@@ -16,9 +16,9 @@ import { type Acknowledged, noneAcknowledged } from "./replication/acknowledge.t
 import { type AppendPace, noPace } from "./replication/commit-notice.ts";
 import type { Progress } from "./replication/progress.ts";
 import type { Throttle } from "./replication/throttle.ts";
-import type { CommittedTerm } from "./set-back/history.ts";
-import { createWitness, firstInquiry, type Inquiry } from "./set-back/inquiry-state.ts";
-import type { Start, Witnessed } from "./set-back/witness.ts";
+import type { CommittedTerm } from "./rollback/history.ts";
+import { createWitness, firstInquiry, type Inquiry } from "./rollback/inquiry-state.ts";
+import type { Start, Witnessed } from "./rollback/witness.ts";
 import type {
   ClusterTime,
   Configuration,

@@ -40,9 +40,14 @@ import { onAppendEntriesRequest, onHeartbeatRequest } from "./replication/append
 import { advanceCommit, progressOfMember } from "./replication/commit.ts";
 import { hastenHeartbeat } from "./replication/heartbeat-request.ts";
 import { advanceMatch, becomeProbe } from "./replication/progress.ts";
-import { isContradicted, isOfRival, isOutvoted } from "./set-back/contradiction.ts";
-import { dropFloor, isOfWitness, noticeContradiction, onRemembered, onWitnessMessage } from "./set-back/inquiry.ts";
-import { onInstallSnapshotRequest, onSnapshotInstalled, onSnapshotSent, onSnapshotTaken } from "./snapshot.ts";
+import {
+  onInstallSnapshotRequest,
+  onSnapshotInstalled,
+  onSnapshotSent,
+  onSnapshotTaken,
+} from "./replication/snapshot.ts";
+import { isContradicted, isOfRival, isOutvoted } from "./rollback/contradiction.ts";
+import { dropFloor, isOfWitness, noticeContradiction, onRemembered, onWitnessMessage } from "./rollback/inquiry.ts";
 import type { RaftState } from "./state.ts";
 import { settleTerm } from "./term.ts";
 import { campaignIfAlone, onPeerDisconnected, onTick } from "./tick.ts";

@@ -17,8 +17,8 @@ import { tickStall } from "./replication/stall.ts";
 import { forgetSpares } from "./replication/thrift.ts";
 import { tickThrottle } from "./replication/throttle.ts";
 import { becomeFollower, expectNewLeader } from "./role.ts";
-import { continueInquiry, tickInquiry } from "./set-back/inquiry.ts";
-import { tickWitness } from "./set-back/witness.ts";
+import { continueInquiry, tickInquiry } from "./rollback/inquiry.ts";
+import { tickWitness } from "./rollback/witness.ts";
 import type { RaftState } from "./state.ts";
 import type { NodeId } from "./types.ts";
 

@@ -4,14 +4,13 @@
  * execution is a call, so that a test decides their order.
  */
 
-import { defaults as nodeDefaults, raftOptions } from "../../src/cluster/defaults.ts";
-import { levelMax } from "../../src/codec/level.ts";
+import { defaults as nodeDefaults, raftOptions } from "../../src/cluster/options/defaults.ts";
 import { collect } from "../../src/raft/collect.ts";
 import type { Append, Effects, ReadEntries, ReadGrant, Remember } from "../../src/raft/effect.ts";
 import type { Input } from "../../src/raft/input.ts";
 import { changed } from "../../src/raft/members/configuration.ts";
 import type { RaftOptions } from "../../src/raft/options.ts";
-import type { WitnessRecord } from "../../src/raft/set-back/witness.ts";
+import type { WitnessRecord } from "../../src/raft/rollback/witness.ts";
 import { createRaft, type RaftState } from "../../src/raft/state.ts";
 import { step } from "../../src/raft/step.ts";
 import {
@@ -24,7 +23,8 @@ import {
   type SnapshotMetadata,
   type TermRun,
 } from "../../src/raft/types.ts";
-import { nextStart } from "../../src/storage/witness-file.ts";
+import { nextStart } from "../../src/storage/directory/witness-file.ts";
+import { levelMax } from "../../src/storage/format/level.ts";
 
 export const noSnapshot: SnapshotMetadata = {
   lastIncludedIndex: 0,

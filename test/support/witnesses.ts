@@ -3,8 +3,8 @@
  * Clusters of cores that remember each other's disks, and what tests do to those.
  */
 
-import { levelMax } from "../../src/codec/level.ts";
 import type { RaftOptions } from "../../src/raft/options.ts";
+import { levelMax } from "../../src/storage/format/level.ts";
 import { CoreCluster } from "./core-cluster.ts";
 import { type CoreDisk, type CoreNode, configurationOf, memberOf } from "./core-node.ts";
 

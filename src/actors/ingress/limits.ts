@@ -3,7 +3,7 @@
  * The bounds of the ingress actor that nobody needs to choose.
  */
 
-import type { GatheringLimits } from "./writes/gathering.ts";
+import type { GatheringLimits } from "./writes/group-commit.ts";
 
 const kibibyte = 1024;
 const mebibyte = 1024 * 1024;

@@ -3,7 +3,7 @@
  * What one turn of ingress wants done, gathered while it runs.
  */
 
-import type { ErrorCode } from "../../errors/codes.ts";
+import type { ErrorCode } from "../../base/errors/codes.ts";
 import type { IngressToRaft } from "../protocol/ingress-raft.ts";
 import type { IngressToStore } from "../protocol/store-ingress.ts";
 import { refusal } from "./refusal.ts";

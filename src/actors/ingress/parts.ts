@@ -6,7 +6,7 @@
 import type { LeadershipChanged, MemberHealth, SpaceChanged, StateMismatch } from "../protocol/ingress-raft.ts";
 import type { Outbox } from "./outbox.ts";
 import type { Waits } from "./waits.ts";
-import type { GatheringLimits } from "./writes/gathering.ts";
+import type { GatheringLimits } from "./writes/group-commit.ts";
 
 export interface IngressLimits {
   readonly nodeId: string;

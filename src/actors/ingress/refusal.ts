@@ -3,7 +3,7 @@
  * What a client is told whose request is not carried out.
  */
 
-import type { ErrorCode } from "../../errors/codes.ts";
+import type { ErrorCode } from "../../base/errors/codes.ts";
 
 export interface Refusal {
   readonly kind: "refused";

@@ -3,7 +3,7 @@
  * The one table of what waits in the ingress actor: for whom, until when, and which part of the actor holds it.
  */
 
-import { assert } from "../../errors/assert.ts";
+import { assert } from "../../base/errors/assert.ts";
 import type { Ticket } from "./ticket.ts";
 
 /** What a holder keeps of a request says more. */

@@ -7,9 +7,9 @@
  * after.
  */
 
-import { decodePacked, encodePacked, type PackedEntry } from "../../codec/entries.ts";
-import { assert } from "../../errors/assert.ts";
+import { assert } from "../../base/errors/assert.ts";
 import type { BootWitness } from "../../raft/options.ts";
+import { decodePacked, encodePacked, type PackedEntry } from "../../storage/format/entries.ts";
 import type { LogContents, LogOperation, LogRange } from "../../storage/log/log-storage.ts";
 import type { LogRead, LogToRaft, RaftToLog, ReadLog, RememberThis } from "../protocol/raft-log.ts";
 

@@ -4,15 +4,15 @@
  */
 
 import { randomInt } from "node:crypto";
-import type { ActorContext, RunningActor } from "../../actor/context.ts";
-import type { Edge } from "../../actor/edge.ts";
-import { Pump } from "../../actor/pump.ts";
-import { LostDataError, StorageError } from "../../errors/balsa-error.ts";
-import { messageOf } from "../../errors/caught.ts";
+import { LostDataError, StorageError } from "../../base/errors/balsa-error.ts";
+import { messageOf } from "../../base/errors/caught.ts";
+import { nextStart, type WitnessStorage } from "../../storage/directory/witness-file.ts";
 import type { DurableLog } from "../../storage/log/durable-log.ts";
 import type { LogOperation, LogRange } from "../../storage/log/log-storage.ts";
-import { nextStart, type WitnessStorage } from "../../storage/witness-file.ts";
 import type { LogToRaft, RaftToLog, RememberThis } from "../protocol/raft-log.ts";
+import type { Edge } from "../runtime/channel.ts";
+import type { ActorContext, RunningActor } from "../runtime/context.ts";
+import { Pump } from "../runtime/mailbox.ts";
 import { createLogActor, type LogActor, type LogEffects, type LogInput, logActorOptions, turn } from "./log-actor.ts";
 
 const inputsPerTurnMax = 1024;

@@ -4,18 +4,18 @@
  */
 
 import { join } from "node:path";
-import type { ActorContext, RunningActor } from "../../actor/context.ts";
-import { keepShapesOf } from "../../actor/shapes.ts";
+import { WitnessFile } from "../../storage/directory/witness-file.ts";
 import { DurableLog } from "../../storage/log/durable-log.ts";
 import { openLogDirectory } from "../../storage/log/log-directory.ts";
-import { initialImage } from "../../storage/log/log-image.ts";
-import { SegmentChange } from "../../storage/log/segment-change.ts";
-import { SegmentLog } from "../../storage/log/segment-log.ts";
-import { SegmentSet } from "../../storage/log/segment-set.ts";
-import { DiskSlotFile } from "../../storage/watermark/slot-file.ts";
-import { startProcessTimer, Watermark } from "../../storage/watermark/watermark.ts";
-import { WitnessFile } from "../../storage/witness-file.ts";
+import { initialImage } from "../../storage/log/segments/log-image.ts";
+import { SegmentChange } from "../../storage/log/segments/segment-change.ts";
+import { SegmentLog } from "../../storage/log/segments/segment-log.ts";
+import { SegmentSet } from "../../storage/log/segments/segment-set.ts";
+import { DiskSlotFile } from "../../storage/log/watermark/slot-file.ts";
+import { startProcessTimer, Watermark } from "../../storage/log/watermark/watermark.ts";
 import type { LogConfig } from "../protocol/config.ts";
+import type { ActorContext, RunningActor } from "../runtime/context.ts";
+import { keepShapesOf } from "../runtime/shapes.ts";
 import { orLostData, runLog } from "./run-log.ts";
 
 const watermarkSyncIntervalMs = 100;

@@ -3,9 +3,9 @@
  * What main gives each actor when it starts: plain data, complete, defaults already filled in.
  */
 
+import type { PortTls } from "../../base/tls/mode.ts";
 import type { RaftOptions } from "../../raft/options.ts";
 import type { NodeId } from "../../raft/types.ts";
-import type { PortTls } from "../../tls/mode.ts";
 
 /** Whether requests have tokens. `accepted`: one without is served as if there were none. */
 export type TokenMode = "off" | "accepted" | "required";
@@ -59,7 +59,7 @@ export interface RaftConfig {
   readonly bootstrap: boolean;
   /** A snapshot is due when the log exceeds this, or half the last snapshot. */
   readonly snapshotLogBytes: number;
-  /** Whether the log has to exceed its allowance, too (src/storage/log-allowance.ts). */
+  /** Whether the log has to exceed its allowance, too (src/storage/disk/log-allowance.ts). */
   readonly usesLogAllowance: boolean;
   readonly peerQueueBytesMax: number;
   readonly frameBytesMax: number;

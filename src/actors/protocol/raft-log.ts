@@ -7,7 +7,7 @@
  */
 
 import type { BootWitness } from "../../raft/options.ts";
-import type { WitnessRecord } from "../../raft/set-back/witness.ts";
+import type { WitnessRecord } from "../../raft/rollback/witness.ts";
 import type { HardState, LogIndex, SnapshotMetadata, Term, TermRun, WriteId } from "../../raft/types.ts";
 
 /**
@@ -22,7 +22,7 @@ export interface AppendToLog {
   readonly lastIndex: LogIndex;
   readonly hardState: HardState | null;
   readonly firstIndex: LogIndex;
-  /** Entries as `encodeEntries` (src/codec/entries.ts) packs them; empty bytes when there are none. */
+  /** Entries as `encodeEntries` (src/storage/format/entries.ts) packs them; empty bytes when there are none. */
   readonly entries: Uint8Array;
 }
 

@@ -6,7 +6,7 @@
  * a time in each direction.
  */
 
-import type { StateMark } from "../../kv/mark.ts";
+import type { StateMark } from "../../kv/machine/mark.ts";
 import type { Room } from "../../raft/log/room.ts";
 import type { ClusterTime, Configuration, LogIndex, NodeId, SnapshotMetadata, Term } from "../../raft/types.ts";
 
@@ -14,7 +14,7 @@ import type { ClusterTime, Configuration, LogIndex, NodeId, SnapshotMetadata, Te
 export interface Apply {
   readonly kind: "apply";
   readonly firstIndex: LogIndex;
-  /** As `encodeEntries` (src/codec/entries.ts) packs them. */
+  /** As `encodeEntries` (src/storage/format/entries.ts) packs them. */
   readonly entries: Uint8Array;
   /** The configuration after each configuration entry among them, in order. */
   readonly configurations: readonly Configuration[];

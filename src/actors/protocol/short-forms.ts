@@ -103,7 +103,7 @@ const forms: readonly ShortForm[] = [
 
 const codes: ReadonlyMap<string, number> = new Map(forms.map(({ kind }, code) => [kind, code]));
 
-/** For the edges between actors (`MessageForms` in src/actor/edge.ts). */
+/** For the edges between actors (`MessageForms` in src/actors/runtime/channel.ts). */
 export const shortForms = {
   pack(message: unknown): unknown {
     const code = codes.get((message as Message).kind);

@@ -3,7 +3,7 @@
  * From what log and store found on disk to a core: the two must agree before anything is said to anybody.
  */
 
-import { LostDataError } from "../../errors/balsa-error.ts";
+import { LostDataError } from "../../base/errors/balsa-error.ts";
 import type { RaftBoot } from "../../raft/options.ts";
 import { emptyConfiguration, type LogIndex, type SnapshotMetadata, type Term } from "../../raft/types.ts";
 import type { LogOpened } from "../protocol/raft-log.ts";

@@ -3,7 +3,7 @@
  * What a node keeps to compare its state with others'.
  */
 
-import type { StateMark } from "../../kv/mark.ts";
+import type { StateMark } from "../../kv/machine/mark.ts";
 import type { NodeId } from "../../raft/types.ts";
 import type { StateMismatch } from "../protocol/ingress-raft.ts";
 

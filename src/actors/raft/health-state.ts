@@ -4,9 +4,9 @@
  */
 
 import type { NodeId } from "../../raft/types.ts";
-import type { ApplyReport } from "../../transport/service-message.ts";
 import type { MemberHealth } from "../protocol/ingress-raft.ts";
-import type { Lag } from "./member-lag.ts";
+import type { ApplyReport } from "../transport/wire/service-message.ts";
+import type { Lag } from "./report/member-lag.ts";
 
 /** The leader's record of one member. Times are counted in ticks, so they stand still while the leader is paused. */
 export interface MemberRecord {

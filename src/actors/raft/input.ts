@@ -4,13 +4,13 @@
  * test that steps it.
  */
 
-import type { AdvertisedAddresses } from "../../actor/context.ts";
 import type { Message } from "../../raft/message.ts";
 import type { Configuration, LogIndex, NodeId, SnapshotMetadata } from "../../raft/types.ts";
-import type { ServiceMessage } from "../../transport/service-message.ts";
 import type { IngressToRaft, RaftToIngress } from "../protocol/ingress-raft.ts";
 import type { LogToRaft, RaftToLog } from "../protocol/raft-log.ts";
 import type { RaftToStore, StoreToRaft } from "../protocol/raft-store.ts";
+import type { AdvertisedAddresses } from "../runtime/context.ts";
+import type { ServiceMessage } from "../transport/wire/service-message.ts";
 
 /** A message of a peer's core, and the bytes of its entries as they came, to go on unchanged. */
 export interface FromPeer {

@@ -4,8 +4,8 @@
  * goes to the log as it came.
  */
 
-import { encodeEntries } from "../../codec/entries.ts";
 import type { Entry, LogIndex, Term } from "../../raft/types.ts";
+import { encodeEntries } from "../../storage/format/entries.ts";
 
 interface PackedRun {
   readonly first: Entry;

@@ -12,10 +12,10 @@ import { isRevoked } from "../../raft/members/revocation.ts";
 import type { Message } from "../../raft/message.ts";
 import type { RaftState } from "../../raft/state.ts";
 import type { NodeId } from "../../raft/types.ts";
-import type { MembersResponse } from "../../transport/service-message.ts";
+import type { MembersResponse } from "../transport/wire/service-message.ts";
 import type { RaftActorEffects } from "./input.ts";
-import { hearsLeader } from "./known-incarnation.ts";
 import type { RaftActorState } from "./state.ts";
+import { hearsLeader } from "./step/known-incarnation.ts";
 
 /**
  * Without TLS an id proves nothing, so no peer is barred. The current leader never is: a node that replays the log passes

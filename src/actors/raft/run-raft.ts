@@ -3,39 +3,39 @@
  * Pumps what reaches the raft actor into turns, and carries out what they decide.
  */
 
-import type { ActorContext, AdvertisedAddresses, LinkCuts, PeerPlace } from "../../actor/context.ts";
-import type { Edge } from "../../actor/edge.ts";
-import { Pump } from "../../actor/pump.ts";
-import { type HangLimits, Watchdog } from "../../actor/watchdog.ts";
-import { parseAddress, parseDialledAddress } from "../../address/address.ts";
+import { parseAddress, parseDialledAddress } from "../../base/address/address.ts";
+import type { Credentials } from "../../base/tls/credentials.ts";
+import { ownCertificateFault } from "../../base/tls/node-identity.ts";
 import { levelOf } from "../../raft/members/configuration.ts";
 import { isRoutine } from "../../raft/replication/routine.ts";
 import { emptyConfiguration, type NodeId } from "../../raft/types.ts";
-import type { Credentials } from "../../tls/credentials.ts";
-import { ownCertificateFault } from "../../tls/node-identity.ts";
-import type { Sender } from "../../transport/link-context.ts";
-import { Links } from "../../transport/links.ts";
-import type { PeerMessage } from "../../transport/message-parser.ts";
 import type { RaftConfig } from "../protocol/config.ts";
 import type { IngressToRaft, RaftToIngress } from "../protocol/ingress-raft.ts";
 import type { LogToRaft, RaftToLog } from "../protocol/raft-log.ts";
 import type { RaftToStore, StoreToRaft } from "../protocol/raft-store.ts";
-import { AlarmNews } from "./alarm-news.ts";
-import { ApplyLag } from "./apply-lag.ts";
-import { mayWait } from "./from-log.ts";
-import { HeartbeatGauge } from "./heartbeat-gauge.ts";
+import type { Edge } from "../runtime/channel.ts";
+import type { ActorContext, AdvertisedAddresses, LinkCuts, PeerPlace } from "../runtime/context.ts";
+import { Pump } from "../runtime/mailbox.ts";
+import { type HangLimits, Watchdog } from "../runtime/watchdog.ts";
+import type { Sender } from "../transport/link-context.ts";
+import { Links } from "../transport/links.ts";
+import type { PeerMessage } from "../transport/wire/message-parser.ts";
 import { deferralMs, type RaftActorEffects, type RaftActorInput, type Seen } from "./input.ts";
-import { InquiryNews } from "./inquiry-news.ts";
-import { expectedIncarnation, hearsLeader } from "./known-incarnation.ts";
-import { ReceiveGauge } from "./receive-gauge.ts";
+import { AlarmNews } from "./report/alarm-log.ts";
+import { ApplyLag } from "./report/apply-lag.ts";
+import { HeartbeatGauge } from "./report/heartbeat-gauge.ts";
+import { showOnBoard } from "./report/publish.ts";
+import { ReceiveGauge } from "./report/receive-gauge.ts";
+import { InquiryNews } from "./report/rollback-log.ts";
+import { SpaceNews } from "./report/space-log.ts";
+import { StatusNews } from "./report/status-log.ts";
+import { VoterAlarmLog } from "./report/voter-alarm-log.ts";
 import { isBarred } from "./revoked-peers.ts";
-import { showOnBoard } from "./show-on-board.ts";
 import { SnapshotTraffic } from "./snapshot-traffic.ts";
-import { SpaceNews } from "./space-news.ts";
 import { createRaftActor, type RaftActorState, startedCore } from "./state.ts";
-import { StatusNews } from "./status-news.ts";
-import { turn } from "./turn.ts";
-import { VoterAlarmLog } from "./voter-alarm-log.ts";
+import { mayWait } from "./step/from-log.ts";
+import { expectedIncarnation, hearsLeader } from "./step/known-incarnation.ts";
+import { turn } from "./step/step.ts";
 
 const inputsPerTurnMax = 4096;
 /** Inputs that wait above this stop the reading of peers; Raft sends again what it must. */

@@ -5,14 +5,14 @@
  */
 
 import type { LogIndex, NodeId, SnapshotMetadata } from "../../raft/types.ts";
-import type { SnapshotAck } from "../../transport/snapshot-frame.ts";
-import type { ReadSnapshotPart, SnapshotPart } from "../../transport/snapshot-sender.ts";
 import type {
   ReadSnapshotChunk,
   SnapshotChunk,
   SnapshotChunkStored,
   StoreSnapshotChunk,
 } from "../protocol/raft-store.ts";
+import type { SnapshotAck } from "../transport/snapshot-frame.ts";
+import type { ReadSnapshotPart, SnapshotPart } from "../transport/snapshot-sender.ts";
 
 const chunkBytesMax = 1024 * 1024;
 

@@ -3,11 +3,11 @@
  * The raft actor on its thread: peer links, edges and the tick, pumped into turns.
  */
 
-import { monotonicMs } from "../../actor/clock.ts";
-import type { ActorContext, RunningActor } from "../../actor/context.ts";
-import { StartError } from "../../errors/balsa-error.ts";
-import { ownCertificateFault } from "../../tls/node-identity.ts";
+import { StartError } from "../../base/errors/balsa-error.ts";
+import { ownCertificateFault } from "../../base/tls/node-identity.ts";
 import type { RaftConfig } from "../protocol/config.ts";
+import { monotonicMs } from "../runtime/clock.ts";
+import type { ActorContext, RunningActor } from "../runtime/context.ts";
 import { RaftRunner } from "./run-raft.ts";
 
 /**

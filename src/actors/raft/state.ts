@@ -3,8 +3,7 @@
  * What the raft actor knows beside its core.
  */
 
-import type { AdvertisedAddresses } from "../../actor/context.ts";
-import { assert } from "../../errors/assert.ts";
+import { assert } from "../../base/errors/assert.ts";
 import type { RaftState } from "../../raft/state.ts";
 import {
   type Configuration,
@@ -14,17 +13,18 @@ import {
   type SnapshotMetadata,
   type Term,
 } from "../../raft/types.ts";
-import type { MembersResponse } from "../../transport/service-message.ts";
 import type { RaftConfig } from "../protocol/config.ts";
 import type { LeadershipChanged, ProposalAccepted } from "../protocol/ingress-raft.ts";
 import type { LogOpened } from "../protocol/raft-log.ts";
 import type { StoreOpened } from "../protocol/raft-store.ts";
+import type { AdvertisedAddresses } from "../runtime/context.ts";
+import type { MembersResponse } from "../transport/wire/service-message.ts";
 import { type Comparison, createComparison } from "./comparison-state.ts";
 import { createFreshness, type Freshness } from "./freshness.ts";
 import { createHealth, type Health } from "./health-state.ts";
 import { PackedRuns } from "./packed-runs.ts";
-import { createSpace, type Space } from "./space.ts";
-import type { StampEnds } from "./tell-time.ts";
+import { createSpace, type Space } from "./step/space.ts";
+import type { StampEnds } from "./step/tell-time.ts";
 
 /** Ingress asks under ids from 1; the actor's own asks have ids from here on. */
 export const ownReadIdsFrom: number = 2 ** 52;

@@ -7,10 +7,10 @@
  * and never hear of it. So all of them count here. One that was not committed has an unknown outcome, and may take effect.
  */
 
-import { decodeEntries } from "../../codec/entries.ts";
-import { assert } from "../../errors/assert.ts";
+import { assert } from "../../base/errors/assert.ts";
 import { changed } from "../../raft/members/configuration.ts";
 import type { Configuration } from "../../raft/types.ts";
+import { decodeEntries } from "../../storage/format/entries.ts";
 import type { LogOpened, LogToRaft, RaftToLog } from "../protocol/raft-log.ts";
 import type { RaftToStore, StoreOpened, StoreToRaft } from "../protocol/raft-store.ts";
 import { bootFrom } from "./boot.ts";

@@ -7,16 +7,16 @@
  */
 
 import { crc32 } from "node:zlib";
-import { decode, encode } from "../../codec/codec.ts";
-import { assert } from "../../errors/assert.ts";
-import { scansOf } from "../../kv/execute.ts";
-import { scansOfJudgement } from "../../kv/judge.ts";
+import { decode, encode } from "../../base/cbor/codec.ts";
+import { assert } from "../../base/errors/assert.ts";
 import { machineLimits } from "../../kv/limits.ts";
-import { type AppliedBatch, applyBatch, type MachineEntry, type OwnResult } from "../../kv/machine.ts";
-import type { WantedRows } from "../../kv/read-ahead.ts";
+import { scansOfJudgement } from "../../kv/machine/authorize.ts";
+import { scansOf } from "../../kv/machine/execute.ts";
+import { type AppliedBatch, applyBatch, type MachineEntry, type OwnResult } from "../../kv/machine/machine.ts";
+import type { Trim } from "../../kv/machine/trim.ts";
 import { resultToWire } from "../../kv/result.ts";
-import type { Row, RowReader, Scan } from "../../kv/row.ts";
-import type { Trim } from "../../kv/trim.ts";
+import type { WantedRows } from "../../kv/rows/read-ahead.ts";
+import type { Row, RowReader, Scan } from "../../kv/rows/row.ts";
 import { fitsRedo } from "../../storage/state/redo-file.ts";
 import type { WireResult } from "../protocol/store-ingress.ts";
 import { onLeasesChanged } from "./expiry.ts";

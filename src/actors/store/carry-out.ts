@@ -4,14 +4,14 @@
  * speak of it.
  */
 
-import type { Board } from "../../actor/board.ts";
-import type { AppliedBatch } from "../../kv/machine.ts";
-import type { StateMeta } from "../../kv/meta.ts";
-import type { RowChanges } from "../../kv/row.ts";
-import type { WriteSessionCounters } from "../../kv/write-session-row.ts";
+import type { AppliedBatch } from "../../kv/machine/machine.ts";
+import type { StateMeta } from "../../kv/rows/meta.ts";
+import type { RowChanges } from "../../kv/rows/row.ts";
+import type { WriteSessionCounters } from "../../kv/rows/write-session-row.ts";
 import type { RedoBatch } from "../../storage/state/redo-file.ts";
 import type { StoreToRaft } from "../protocol/raft-store.ts";
 import type { StoreToIngress } from "../protocol/store-ingress.ts";
+import type { Board } from "../runtime/shared-counters.ts";
 import type { StoreEffects, StoreTask } from "./input.ts";
 
 /** What the store's owner lends it. Nothing here waits; writes and tasks are answered by inputs of later turns. */

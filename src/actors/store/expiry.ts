@@ -8,13 +8,13 @@
  */
 
 import { crc32 } from "node:zlib";
-import { operationLevels } from "../../codec/level.ts";
 import type { DueLease, Operation } from "../../kv/command.ts";
-import { dueOfKey, numberOfKey } from "../../kv/keys.ts";
-import { decodeLease, dueTimeOf, type LeaseRecord } from "../../kv/lease.ts";
 import { expiredLeasesMax, machineLimits } from "../../kv/limits.ts";
-import type { Row } from "../../kv/row.ts";
+import { decodeLease, dueTimeOf, type LeaseRecord } from "../../kv/machine/lease.ts";
+import { dueOfKey, numberOfKey } from "../../kv/rows/keys.ts";
+import type { Row } from "../../kv/rows/row.ts";
 import { successorOf } from "../../kv/transaction.ts";
+import { operationLevels } from "../../storage/format/level.ts";
 import type { Leading, StoreProposalTaken, Time } from "../protocol/raft-store.ts";
 import type { Expiry } from "./expiry-state.ts";
 import { propose } from "./propose.ts";

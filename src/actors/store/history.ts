@@ -5,10 +5,10 @@
  */
 
 import { crc32 } from "node:zlib";
-import { StorageError } from "../../errors/balsa-error.ts";
-import type { StateMeta } from "../../kv/meta.ts";
-import type { Row } from "../../kv/row.ts";
-import { isHistoryTooLong, planCompaction, planTrim } from "../../kv/trim.ts";
+import { StorageError } from "../../base/errors/balsa-error.ts";
+import { isHistoryTooLong, planCompaction, planTrim } from "../../kv/machine/trim.ts";
+import type { StateMeta } from "../../kv/rows/meta.ts";
+import type { Row } from "../../kv/rows/row.ts";
 import { propose } from "./propose.ts";
 import { isInstalling, type StoreState } from "./state.ts";
 

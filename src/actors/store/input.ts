@@ -3,11 +3,11 @@
  * All that can happen to the store, and all that it wants done.
  */
 
-import type { AppliedBatch } from "../../kv/machine.ts";
-import type { StateMeta } from "../../kv/meta.ts";
-import type { WantedRows } from "../../kv/read-ahead.ts";
-import type { Row, RowChanges, RowReader } from "../../kv/row.ts";
-import type { WriteSessionCounters } from "../../kv/write-session-row.ts";
+import type { AppliedBatch } from "../../kv/machine/machine.ts";
+import type { StateMeta } from "../../kv/rows/meta.ts";
+import type { WantedRows } from "../../kv/rows/read-ahead.ts";
+import type { Row, RowChanges, RowReader } from "../../kv/rows/row.ts";
+import type { WriteSessionCounters } from "../../kv/rows/write-session-row.ts";
 import type { ClusterTime, Configuration, LogIndex, SnapshotMetadata } from "../../raft/types.ts";
 import type { RedoBatch } from "../../storage/state/redo-file.ts";
 import type {

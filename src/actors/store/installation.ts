@@ -5,8 +5,8 @@
  */
 
 import { crc32 } from "node:zlib";
-import { assert } from "../../errors/assert.ts";
-import { readCounters } from "../../kv/write-session.ts";
+import { assert } from "../../base/errors/assert.ts";
+import { readCounters } from "../../kv/machine/write-session.ts";
 import { levelOf } from "../../raft/members/configuration.ts";
 import type { Generation } from "./input.ts";
 import { wholeSettings } from "./settings.ts";

@@ -3,12 +3,12 @@
  * From packed entries, as they travel, to what the state machine takes.
  */
 
-import { encode } from "../../codec/codec.ts";
-import { CommandLimitError, decodeCommand } from "../../codec/command.ts";
-import { decodePacked, type EntryType, entryTypes } from "../../codec/entries.ts";
-import { assert, unreachable } from "../../errors/assert.ts";
-import type { MachineEntry } from "../../kv/machine.ts";
+import { encode } from "../../base/cbor/codec.ts";
+import { assert, unreachable } from "../../base/errors/assert.ts";
+import type { MachineEntry } from "../../kv/machine/machine.ts";
 import { levelOf } from "../../raft/members/configuration.ts";
+import { CommandLimitError, decodeCommand } from "../../storage/format/command.ts";
+import { decodePacked, type EntryType, entryTypes } from "../../storage/format/entries.ts";
 import type { Apply } from "../protocol/raft-store.ts";
 
 /**

@@ -4,8 +4,8 @@
  * twice or not at all.
  */
 
-import { encodeCommand } from "../../codec/command.ts";
 import type { Operation } from "../../kv/command.ts";
+import { encodeCommand } from "../../storage/format/command.ts";
 import type { StoreState } from "./state.ts";
 
 /** `awaited`: whether raft is to say what became of the proposal. */

@@ -4,8 +4,8 @@
  * pauses that leave the disk to others.
  */
 
-import { monotonicMs } from "../../actor/clock.ts";
 import type { DroppedSpace } from "../../storage/state/dropped-space.ts";
+import { monotonicMs } from "../runtime/clock.ts";
 
 /** Milliseconds from a drop to the first look, and between looks while it is not the time. */
 const lookMs = 10_000;

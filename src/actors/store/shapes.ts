@@ -1,18 +1,18 @@
 /**
  * @module
- * An empty one of each object that the store makes for a command or a batch (src/actor/shapes.ts).
+ * An empty one of each object that the store makes for a command or a batch (src/actors/runtime/shapes.ts).
  */
 
 import { crc32 } from "node:zlib";
-import { decode, encode } from "../../codec/codec.ts";
-import { CommandReader } from "../../codec/command-reader.ts";
+import { decode, encode } from "../../base/cbor/codec.ts";
 import { machineLimits } from "../../kv/limits.ts";
-import { emptyMeta } from "../../kv/meta.ts";
-import { ReadAhead } from "../../kv/read-ahead.ts";
-import { SessionTable } from "../../kv/session.ts";
+import { SessionTable } from "../../kv/machine/idempotency.ts";
+import { StagedBatch } from "../../kv/machine/staged-batch.ts";
+import { WriteSessions } from "../../kv/machine/write-session.ts";
+import { emptyMeta } from "../../kv/rows/meta.ts";
+import { ReadAhead } from "../../kv/rows/read-ahead.ts";
 import { SettingTable } from "../../kv/setting.ts";
-import { StagedBatch } from "../../kv/staged-batch.ts";
-import { WriteSessions } from "../../kv/write-session.ts";
+import { CommandReader } from "../../storage/format/command-reader.ts";
 
 export function storeSamples(): readonly object[] {
   const parts = { crc32, codec: { encode, decode }, limits: machineLimits };

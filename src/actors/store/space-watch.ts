@@ -3,12 +3,12 @@
  * Watches how much room the disks of the data directory have: once a second, and after each few megabytes written.
  */
 
-import type { Board } from "../../actor/board.ts";
-import type { Supervisor } from "../../actor/context.ts";
 import type { Room } from "../../raft/log/room.ts";
-import { type DiskSpace, diskSpaceOf } from "../../storage/disk-space.ts";
-import { deferredBytesOf, logAllowanceOf } from "../../storage/log-allowance.ts";
-import { type Reserve, reserveOf, roomIn, type StateSize } from "../../storage/reserve.ts";
+import { type DiskSpace, diskSpaceOf } from "../../storage/disk/disk-space.ts";
+import { deferredBytesOf, logAllowanceOf } from "../../storage/disk/log-allowance.ts";
+import { type Reserve, reserveOf, roomIn, type StateSize } from "../../storage/disk/reserve.ts";
+import type { Supervisor } from "../runtime/context.ts";
+import type { Board } from "../runtime/shared-counters.ts";
 
 const lookMs = 1_000;
 /** So many bytes written since the last look: a small disk may be full before the next second. */

@@ -3,30 +3,30 @@
  * The store's thread: joins the turn to its edges, the board and the disk.
  */
 
-import { monotonicMs } from "../../actor/clock.ts";
-import type { ActorContext, RunningActor, StartActor } from "../../actor/context.ts";
-import type { Edge } from "../../actor/edge.ts";
-import { Pump } from "../../actor/pump.ts";
-import { keepShapesOf } from "../../actor/shapes.ts";
-import type { AppliedBatch } from "../../kv/machine.ts";
-import { itemsPerStep } from "../../kv/steps.ts";
-import { historyAgeMax, historyRevisionsMin } from "../../kv/trim.ts";
+import type { AppliedBatch } from "../../kv/machine/machine.ts";
+import { historyAgeMax, historyRevisionsMin } from "../../kv/machine/trim.ts";
+import { itemsPerStep } from "../../kv/rows/steps.ts";
 import { IncomingSnapshot } from "../../storage/snapshot/incoming-snapshot.ts";
 import { PoolJobs } from "../../storage/snapshot/jobs.ts";
 import { SnapshotDirectory } from "../../storage/snapshot/snapshot-directory.ts";
 import { newestOwnSnapshot } from "../../storage/state/ownership.ts";
 import { redoBytesMax } from "../../storage/state/redo-file.ts";
-import { StateGenerations } from "../../storage/state/state-generations.ts";
+import { StateGenerations } from "../../storage/state-generations.ts";
 import type { StoreConfig } from "../protocol/config.ts";
 import type { RaftToStore, StoreToRaft } from "../protocol/raft-store.ts";
 import type { IngressToStore, StoreToIngress } from "../protocol/store-ingress.ts";
+import type { Edge } from "../runtime/channel.ts";
+import { monotonicMs } from "../runtime/clock.ts";
+import type { ActorContext, RunningActor, StartActor } from "../runtime/context.ts";
+import { Pump } from "../runtime/mailbox.ts";
+import { keepShapesOf } from "../runtime/shapes.ts";
 import { carryOut, type StoreHands } from "./carry-out.ts";
 import { StoreDisk } from "./disk.ts";
 import type { StoreInput, StoreTask } from "./input.ts";
 import { storeSamples } from "./shapes.ts";
 import { SpaceWatch } from "./space-watch.ts";
 import { createStore, type StoreState } from "./state.ts";
-import { turn } from "./turn.ts";
+import { turn } from "./step.ts";
 import { showCompacting, showWriting } from "./write-signs.ts";
 
 const batchEntriesMax = 512;

@@ -4,14 +4,14 @@
  */
 
 import { crc32 } from "node:zlib";
-import type { AppliedBatch, MachineEntry } from "../../kv/machine.ts";
-import type { StateMeta } from "../../kv/meta.ts";
-import { ReadAhead } from "../../kv/read-ahead.ts";
-import type { RowChanges } from "../../kv/row.ts";
-import type { Steps } from "../../kv/steps.ts";
-import type { HistoryLimits, OldestChunk, Trim } from "../../kv/trim.ts";
-import { readCounters } from "../../kv/write-session.ts";
-import type { WriteSessionCounters } from "../../kv/write-session-row.ts";
+import type { AppliedBatch, MachineEntry } from "../../kv/machine/machine.ts";
+import type { HistoryLimits, OldestChunk, Trim } from "../../kv/machine/trim.ts";
+import { readCounters } from "../../kv/machine/write-session.ts";
+import type { StateMeta } from "../../kv/rows/meta.ts";
+import { ReadAhead } from "../../kv/rows/read-ahead.ts";
+import type { RowChanges } from "../../kv/rows/row.ts";
+import type { Steps } from "../../kv/rows/steps.ts";
+import type { WriteSessionCounters } from "../../kv/rows/write-session-row.ts";
 import { levelOf } from "../../raft/members/configuration.ts";
 import type { LogIndex, SnapshotMetadata, Term } from "../../raft/types.ts";
 import type { RedoBatch } from "../../storage/state/redo-file.ts";

@@ -5,7 +5,7 @@
  */
 
 import { statSync } from "node:fs";
-import type { Board } from "../../actor/board.ts";
+import type { Board } from "../runtime/shared-counters.ts";
 
 const signMs = 1000;
 /** A slow disk writes that many in the time of a sign. */

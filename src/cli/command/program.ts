@@ -4,26 +4,26 @@
  */
 
 import { Argument, Command, CommanderError, Option } from "commander";
+import { StartError } from "../../base/errors/balsa-error.ts";
+import { isError } from "../../base/errors/caught.ts";
+import { withoutSecrets } from "../../base/errors/secret.ts";
+import { endIfHungUp } from "../../cluster/launch/stop-signal.ts";
 import { packageVersion } from "../../cluster/package-files.ts";
-import { StartError } from "../../errors/balsa-error.ts";
-import { isError } from "../../errors/caught.ts";
-import { withoutSecrets } from "../../errors/secret.ts";
-import { endIfHungUp } from "../../launch/stop-signal.ts";
-import { arrange } from "./arrange.ts";
-import { addBackupCommands } from "./backup-program.ts";
-import { addCacheCommands } from "./cache-program.ts";
-import { addCertCommands } from "./cert-program.ts";
-import type { Shell } from "./completion.ts";
-import { addDataCommands } from "./data-program.ts";
-import type { MemberCommandName } from "./member-command.ts";
-import { addSettings, outputOption, yesOption } from "./option.ts";
-import { resolvePathArguments } from "./path-arguments.ts";
-import { type Flags, UsageError } from "./resolve.ts";
-import { addRunCommands, type Run } from "./run-program.ts";
-import { clientSettings, clusterSettings, doctorSettings, recoverSettings, serveSettings } from "./settings.ts";
-import { reportOutputErrors } from "./stdout.ts";
-import { addTokenCommands } from "./token-program.ts";
-import { misspeltVariables } from "./variables.ts";
+import { addCertCommands } from "./admin/cert-program.ts";
+import type { MemberCommandName } from "./admin/member-command.ts";
+import { addTokenCommands } from "./admin/token-program.ts";
+import { arrange } from "./args/arrange.ts";
+import { addSettings, outputOption, yesOption } from "./args/option.ts";
+import { resolvePathArguments } from "./args/path-arguments.ts";
+import { type Flags, UsageError } from "./args/resolve.ts";
+import { clientSettings, clusterSettings, doctorSettings, recoverSettings, serveSettings } from "./args/settings.ts";
+import { misspeltVariables } from "./args/variables.ts";
+import { addBackupCommands } from "./backup/backup-program.ts";
+import type { Shell } from "./completion/completion.ts";
+import { addCacheCommands } from "./data/cache-program.ts";
+import { addDataCommands } from "./data/data-program.ts";
+import { addRunCommands, type Run } from "./data/run-program.ts";
+import { reportOutputErrors } from "./io/stdout.ts";
 
 const shells = ["bash", "zsh", "fish"] as const;
 
@@ -108,13 +108,13 @@ export function makeProgram(run: Run): Command {
   program.commandsGroup("Nodes:");
   const serve = program.command("serve").description("run one node in the foreground");
   addSettings(serve, serveSettings).action(async (flags: Flags) => {
-    const { serve } = await import("./serve.ts");
+    const { serve } = await import("./serve/serve.ts");
     run.code = await serve(flags);
   });
 
   const cluster = program.command("cluster").description("run several nodes as processes on this machine");
   addSettings(cluster, clusterSettings).action(async (flags: Flags) => {
-    const { cluster } = await import("./cluster.ts");
+    const { cluster } = await import("./serve/cluster.ts");
     run.code = await cluster(flags);
   });
 
@@ -122,7 +122,7 @@ export function makeProgram(run: Run): Command {
   addSettings(doctor.addOption(outputOption()), doctorSettings)
     .addHelpText("after", doctorHelp)
     .action(async (flags: Flags) => {
-      const { runDoctor } = await import("./doctor-command.ts");
+      const { runDoctor } = await import("./admin/doctor-command.ts");
       run.code = await runDoctor(flags);
     });
 
@@ -133,7 +133,7 @@ export function makeProgram(run: Run): Command {
   )
     .addHelpText("after", recoverHelp)
     .action(async (flags: Flags) => {
-      const { runRecover } = await import("./recover-command.ts");
+      const { runRecover } = await import("./admin/recover-command.ts");
       run.code = await runRecover(flags);
     });
 
@@ -161,7 +161,7 @@ function addCompletion(program: Command): void {
     .exitOverride()
     .allowExcessArguments(false)
     .action(async (shell: Shell) => {
-      const { completionScript } = await import("./completion.ts");
+      const { completionScript } = await import("./completion/completion.ts");
       process.stdout.write(completionScript(program, shell));
     });
 }
@@ -180,7 +180,7 @@ function addMemberCommands(program: Command, run: Run): void {
     for (const option of [...options, outputOption()]) command.addOption(option);
     const name = command.name() as MemberCommandName;
     addSettings(command, clientSettings).action(async () => {
-      const { runMemberCommand } = await import("./member-command.ts");
+      const { runMemberCommand } = await import("./admin/member-command.ts");
       run.code = await runMemberCommand(name, command.args[0] ?? "", command.opts());
     });
   };

@@ -3,17 +3,17 @@
  * What options each call takes, and what their values have to be.
  */
 
-import type { CallOptions, WriteOptions } from "../call.ts";
-import type { ElectionOptions } from "../election.ts";
-import type { ListOptions, PageOptions } from "../listing.ts";
-import type { DeleteOptions, PutOptions } from "../put.ts";
-import type { QueueOptions } from "../queue.ts";
-import type { ReadOptions } from "../range.ts";
-import type { SnapshotOptions } from "../snapshot.ts";
+import type { ListOptions, PageOptions } from "../api/listing.ts";
+import type { DeleteOptions, PutOptions } from "../api/put.ts";
+import type { SnapshotOptions } from "../api/snapshot.ts";
+import type { WatchOptions } from "../api/watch.ts";
+import type { CallOptions, WriteOptions } from "../call/call.ts";
+import type { ReadOptions } from "../call/range.ts";
+import type { ElectionOptions } from "../recipes/election.ts";
+import type { QueueOptions } from "../recipes/wait-queue.ts";
 import type { TransactionOptions } from "../store-client.ts";
-import type { WatchOptions } from "../watch.ts";
+import { refusal, shown } from "../support/refusal.ts";
 import { checkOptions, namesOf, type OptionNames } from "./options.ts";
-import { refusal, shown } from "./refusal.ts";
 import { checkBytes, checkChoice, checkName, checkWhole, isWhole, lifeMsOf } from "./value.ts";
 
 const call = namesOf<CallOptions>({ signal: true, timeoutMs: true });

@@ -4,10 +4,10 @@
  */
 
 import type { ClientOptions } from "../store-client.ts";
-import type { TlsOptions } from "../tls-options.ts";
-import { OptionError } from "./option-error.ts";
+import { OptionError } from "../support/option-error.ts";
+import { isBytes, shown } from "../support/refusal.ts";
+import type { TlsOptions } from "../support/tls-options.ts";
 import { checkOptions, namesOf } from "./options.ts";
-import { isBytes, shown } from "./refusal.ts";
 
 const example = '["http://127.0.0.1:8091"]';
 const known = namesOf<ClientOptions>({

@@ -4,9 +4,9 @@
  * warned of elsewhere.
  */
 
-import { nearest } from "../../errors/nearest.ts";
-import { warnOnce } from "../warn.ts";
-import { refusal, shown } from "./refusal.ts";
+import { nearest } from "../../base/errors/nearest.ts";
+import { refusal, shown } from "../support/refusal.ts";
+import { warnOnce } from "../support/warn.ts";
 
 export interface OptionNames {
   readonly known: readonly string[];

@@ -3,7 +3,7 @@
  * Keys with their values as one object: JSON would leave out what is no text, and say nothing of it.
  */
 
-import { refusal, shown } from "./refusal.ts";
+import { refusal, shown } from "../support/refusal.ts";
 import { checkBytes, checkKey } from "./value.ts";
 
 export function checkPairs(pairs: unknown): void {

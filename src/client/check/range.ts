@@ -3,10 +3,10 @@
  * Ranges of keys: one that is not what its writer meant would list or delete more than that.
  */
 
-import { nearest } from "../../errors/nearest.ts";
-import { bytesOf, type KeyLike } from "../bytes.ts";
-import { warnOnce } from "../warn.ts";
-import { refusal, shown } from "./refusal.ts";
+import { nearest } from "../../base/errors/nearest.ts";
+import { bytesOf, type KeyLike } from "../support/bytes.ts";
+import { refusal, shown } from "../support/refusal.ts";
+import { warnOnce } from "../support/warn.ts";
 import { checkBytes, checkKey } from "./value.ts";
 
 const names = ["prefix", "start", "end"] as const;

@@ -3,11 +3,11 @@
  * Transactions: a field that nobody knows may have been a condition, or a write that would then be missing.
  */
 
-import { BalsaError } from "../../errors/balsa-error.ts";
+import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { refusal, shown } from "../support/refusal.ts";
 import { checkLife, checkOrder, putOperationNames } from "./call-options.ts";
 import { checkOptions, type OptionNames } from "./options.ts";
 import { checkRange } from "./range.ts";
-import { refusal, shown } from "./refusal.ts";
 import { checkBytes, checkKey } from "./value.ts";
 
 const itemFields = ["value", "createRevision", "modRevision", "version", "lease"];

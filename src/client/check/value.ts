@@ -3,8 +3,8 @@
  * Single arguments: text and bytes, numbers, times. Each is refused before anything is sent, in the words of the program.
  */
 
-import type { KeyLike } from "../bytes.ts";
-import { isBytes, refusal, shown } from "./refusal.ts";
+import type { KeyLike } from "../support/bytes.ts";
+import { isBytes, refusal, shown } from "../support/refusal.ts";
 
 /** `name` is what the program calls it. An empty one is taken. */
 export function checkBytes(name: string, value: unknown): asserts value is KeyLike {

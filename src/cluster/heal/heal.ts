@@ -8,8 +8,8 @@
  * joins as a new one, a learner first. Every step can be gone on from after a crash.
  */
 
-import { StartError } from "../../errors/balsa-error.ts";
-import { type DataDirectory, newIncarnation, replaceIdentity } from "../../storage/data-directory.ts";
+import { StartError } from "../../base/errors/balsa-error.ts";
+import { type DataDirectory, newIncarnation, replaceIdentity } from "../../storage/directory/data-directory.ts";
 import { keepIntactLog } from "./keep-log.ts";
 import { knownPlaces } from "./known-members.ts";
 import { LostPlace, type Surroundings } from "./lost-place.ts";

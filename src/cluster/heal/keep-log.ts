@@ -5,11 +5,11 @@
  */
 
 import { join } from "node:path";
-import { StorageError } from "../../errors/balsa-error.ts";
-import type { DataDirectory } from "../../storage/data-directory.ts";
-import { renameDurably } from "../../storage/files.ts";
+import { StorageError } from "../../base/errors/balsa-error.ts";
+import type { DataDirectory } from "../../storage/directory/data-directory.ts";
+import { renameDurably } from "../../storage/disk/files.ts";
 import { DiskLogFiles } from "../../storage/log/disk-log-files.ts";
-import { SegmentLog } from "../../storage/log/segment-log.ts";
+import { SegmentLog } from "../../storage/log/segments/segment-log.ts";
 
 /** Renames an intact log to `log.kept-<time>`, and warns. Leaves a damaged or empty log in place. */
 export async function keepIntactLog({ logDirectory }: DataDirectory, warn: (message: string) => void): Promise<void> {

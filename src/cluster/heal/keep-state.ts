@@ -4,21 +4,21 @@
  *
  * All that is applied is committed, so the log may begin again after it. What the log held beyond that is forgotten, and
  * so is whom the node voted for. It is as if the disk had been set back to an earlier time: the node neither votes nor
- * acknowledges until all other voters have answered (`src/raft/set-back/inquiry.ts`), and then gets only what it lacks.
+ * acknowledges until all other voters have answered (`src/raft/rollback/inquiry.ts`), and then gets only what it lacks.
  */
 
 import { join } from "node:path";
-import { StorageError } from "../../errors/balsa-error.ts";
+import { StorageError } from "../../base/errors/balsa-error.ts";
 import type { SnapshotMetadata } from "../../raft/types.ts";
-import type { DataDirectory, DirectoryIdentity } from "../../storage/data-directory.ts";
+import type { DataDirectory, DirectoryIdentity } from "../../storage/directory/data-directory.ts";
+import { WitnessFile } from "../../storage/directory/witness-file.ts";
 import { PoolJobs } from "../../storage/snapshot/jobs.ts";
 import { SnapshotDirectory } from "../../storage/snapshot/snapshot-directory.ts";
 import { listsOwner } from "../../storage/state/ownership.ts";
-import { WitnessFile } from "../../storage/witness-file.ts";
-import { defaults } from "../defaults.ts";
+import { withStoreHere } from "../offline/inline-store.ts";
+import { beginLogAfter } from "../offline/restored-log.ts";
+import { defaults } from "../options/defaults.ts";
 import { threadEntry } from "../package-files.ts";
-import { withStoreHere } from "../recover/store-here.ts";
-import { beginLogAfter } from "../restored-log.ts";
 import { noteLoss } from "./record.ts";
 import { putLogAside } from "./set-aside.ts";
 

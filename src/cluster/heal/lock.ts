@@ -4,10 +4,10 @@
  */
 
 import { join } from "node:path";
-import { StartError } from "../../errors/balsa-error.ts";
-import { type DataDirectory, openDataDirectory } from "../../storage/data-directory.ts";
-import { makeDirectoryDurably, removeDurably } from "../../storage/files.ts";
-import { Keepers } from "../keepers.ts";
+import { StartError } from "../../base/errors/balsa-error.ts";
+import { type DataDirectory, openDataDirectory } from "../../storage/directory/data-directory.ts";
+import { makeDirectoryDurably, removeDurably } from "../../storage/disk/files.ts";
+import { Keepers } from "../host/level-handles.ts";
 
 /** Throws a StartError when another process heals the directory, or has done so since it was opened. */
 export async function whileHealing(directory: DataDirectory, work: () => Promise<void>): Promise<void> {

@@ -4,10 +4,10 @@
  */
 
 import { setTimeout } from "node:timers/promises";
-import { StartError } from "../../errors/balsa-error.ts";
-import { messageOf } from "../../errors/caught.ts";
-import { detailOf } from "../http-exchange.ts";
-import type { CallLimits, NodeCalls, NodePlace } from "../node-calls.ts";
+import { StartError } from "../../base/errors/balsa-error.ts";
+import { messageOf } from "../../base/errors/caught.ts";
+import { detailOf } from "../join/http-exchange.ts";
+import type { CallLimits, NodeCalls, NodePlace } from "../join/node-calls.ts";
 import { type ListedMember, obstacleFor } from "./consent.ts";
 import type { HealingRecord } from "./record.ts";
 

@@ -4,7 +4,7 @@
  * a mistyped `--id` gives up nobody else.
  */
 
-import { type JoinRequest, join } from "../join.ts";
+import { type JoinRequest, join } from "../join/join.ts";
 import { LostPlace, type Surroundings } from "./lost-place.ts";
 
 /** As `join`; a refusal that is due to an earlier directory of this node ends once the cluster has given that one up. */

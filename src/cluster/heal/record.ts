@@ -5,8 +5,8 @@
 
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { isError } from "../../errors/caught.ts";
-import { errorCode, writeFileDurably } from "../../storage/files.ts";
+import { isError } from "../../base/errors/caught.ts";
+import { errorCode, writeFileDurably } from "../../storage/disk/files.ts";
 
 export interface HealingRecord {
   /** What is lost, in words, until a new member has taken the place; null: nothing. */

@@ -6,19 +6,19 @@
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import { peerField } from "../../actors/ingress/cache/peers.ts";
-import { Guard } from "../../actors/ingress/http/guard.ts";
-import { problemBody, problemType, rawProblem } from "../../actors/ingress/http/problem.ts";
-import { takeConnections } from "../../actors/ingress/http/speak-http.ts";
 import { repairKinds, repairMetric } from "../../actors/protocol/repair.ts";
-import type { Address } from "../../address/address.ts";
-import { BalsaError } from "../../errors/balsa-error.ts";
-import { type ErrorCode, errorKinds } from "../../errors/codes.ts";
-import { onFirstByte } from "../../tls/first-byte.ts";
-import type { PortTls } from "../../tls/mode.ts";
-import { SecureServer } from "../../tls/secure-server.ts";
-import { addressesOf } from "../addresses.ts";
-import type { NodeOptions } from "../options.ts";
+import type { Address } from "../../base/address/address.ts";
+import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { type ErrorCode, errorKinds } from "../../base/errors/codes.ts";
+import { onFirstByte } from "../../base/tls/first-byte.ts";
+import type { PortTls } from "../../base/tls/mode.ts";
+import { SecureServer } from "../../base/tls/secure-server.ts";
+import { peerField } from "../../server/cache/peers.ts";
+import { takeConnections } from "../../server/http/connection/speak-http.ts";
+import { problemBody, problemType, rawProblem } from "../../server/http/exchange/problem.ts";
+import { Guard } from "../../server/http/guard/guard.ts";
+import { addressesOf } from "../options/addresses.ts";
+import type { NodeOptions } from "../options/options.ts";
 import { packageVersion } from "../package-files.ts";
 
 const connectionsMax = 64;

@@ -5,8 +5,12 @@
 
 import { access } from "node:fs/promises";
 import { join } from "node:path";
-import { type DataDirectory, type DirectoryIdentity, writeLostIdentity } from "../../storage/data-directory.ts";
-import { errorCode, makeDirectoryDurably, removeDurably, renameDurably } from "../../storage/files.ts";
+import {
+  type DataDirectory,
+  type DirectoryIdentity,
+  writeLostIdentity,
+} from "../../storage/directory/data-directory.ts";
+import { errorCode, makeDirectoryDurably, removeDurably, renameDurably } from "../../storage/disk/files.ts";
 
 /** Leaves a directory without any data. The log is kept for who wants to look at it; state and snapshots are only removed. */
 export async function setAside(directory: DataDirectory): Promise<void> {

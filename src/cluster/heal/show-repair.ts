@@ -3,11 +3,11 @@
  * Shows a repair that runs before the actors start on the node's HTTP port.
  */
 
-import { parseAddress } from "../../address/address.ts";
-import { messageOf } from "../../errors/caught.ts";
-import { withoutSecrets } from "../../errors/secret.ts";
-import type { NodeCredentials } from "../node-credentials.ts";
-import type { LogLine, NodeOptions } from "../options.ts";
+import { parseAddress } from "../../base/address/address.ts";
+import { messageOf } from "../../base/errors/caught.ts";
+import { withoutSecrets } from "../../base/errors/secret.ts";
+import type { NodeCredentials } from "../host/node-credentials.ts";
+import type { LogLine, NodeOptions } from "../options/options.ts";
 import type { RepairServer } from "./repair-server.ts";
 
 /**

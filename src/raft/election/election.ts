@@ -15,7 +15,7 @@ import { endOf, note } from "../note.ts";
 import { isVoteBound } from "../reads/lease.ts";
 import { send } from "../replication/send.ts";
 import { becomeCandidate, becomeLeader, becomePreCandidate, expectSplitVote, giveUp } from "../role.ts";
-import { learnReach } from "../set-back/witness.ts";
+import { learnReach } from "../rollback/witness.ts";
 import type { RaftState } from "../state.ts";
 import { reachesFloor } from "./vote.ts";
 

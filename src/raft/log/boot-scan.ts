@@ -12,7 +12,7 @@
  */
 
 import { followCommit } from "../replication/commit.ts";
-import { witnessLevel } from "../set-back/witness.ts";
+import { witnessLevel } from "../rollback/witness.ts";
 import type { BootScan, RaftState } from "../state.ts";
 import type { Entry, LogIndex } from "../types.ts";
 import { askEntries } from "./ask-entries.ts";

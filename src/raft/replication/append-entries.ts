@@ -13,7 +13,7 @@ import type { AppendEntriesRequest, HeartbeatRequest } from "../message.ts";
 import { note } from "../note.ts";
 import { bindVote } from "../reads/lease.ts";
 import { becomeFollower, followLeader } from "../role.ts";
-import { noticeLoss } from "../set-back/inquiry.ts";
+import { noticeLoss } from "../rollback/inquiry.ts";
 import type { RaftState } from "../state.ts";
 import type { Entry, NodeId } from "../types.ts";
 import { acknowledge, noteLeaderCommit } from "./acknowledge.ts";

@@ -7,9 +7,9 @@
  */
 
 import { Level } from "level";
-import { StartError } from "../../errors/balsa-error.ts";
-import { explainOpenFailure } from "../data-directory.ts";
-import { makeDirectoryDurably } from "../files.ts";
+import { StartError } from "../../base/errors/balsa-error.ts";
+import { explainOpenFailure } from "../directory/data-directory.ts";
+import { makeDirectoryDurably } from "../disk/files.ts";
 import { destroyLevel } from "./level-log.ts";
 
 const options = { writeBufferSize: 64 * 1024, cacheSize: 0, compression: false } as const;

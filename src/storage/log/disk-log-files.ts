@@ -9,7 +9,7 @@
 import { closeSync, fdatasyncSync, fstatSync, openSync, readSync, writeSync } from "node:fs";
 import { open, readdir } from "node:fs/promises";
 import { join } from "node:path";
-import { StorageError } from "../../errors/balsa-error.ts";
+import { StorageError } from "../../base/errors/balsa-error.ts";
 import {
   errorCode,
   makeDirectoryDurably,
@@ -17,7 +17,7 @@ import {
   removeDurably,
   renameDurably,
   syncDirectory,
-} from "../files.ts";
+} from "../disk/files.ts";
 import type { LogFiles } from "./log-files.ts";
 
 /** Zeros are written and synced in pieces, so that a write of the log never waits for many of them. */

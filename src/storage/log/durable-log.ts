@@ -7,12 +7,12 @@
  * holds, and no less than was acknowledged.
  */
 
-import type { PackedEntry } from "../../codec/entries.ts";
-import { StorageError } from "../../errors/balsa-error.ts";
+import { StorageError } from "../../base/errors/balsa-error.ts";
 import type { EntryId, HardState } from "../../raft/types.ts";
-import { findLoss, type Mark } from "../watermark/mark.ts";
-import type { Watermark } from "../watermark/watermark.ts";
+import type { PackedEntry } from "../format/entries.ts";
 import type { LogContents, LogHead, LogOperation, LogRange, LogStorage } from "./log-storage.ts";
+import { findLoss, type Mark } from "./watermark/mark.ts";
+import type { Watermark } from "./watermark/watermark.ts";
 
 export class DurableLog {
   readonly #storage: LogStorage;

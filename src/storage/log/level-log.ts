@@ -11,14 +11,14 @@
  */
 
 import { Level } from "level";
-import { decode } from "../../codec/codec.ts";
-import { StorageError } from "../../errors/balsa-error.ts";
+import { decode } from "../../base/cbor/codec.ts";
+import { StorageError } from "../../base/errors/balsa-error.ts";
 import type { HardState, LogIndex, SnapshotMetadata } from "../../raft/types.ts";
-import { explainOpenFailure } from "../data-directory.ts";
-import { LatchedLevel } from "../latched-level.ts";
+import { explainOpenFailure } from "../directory/data-directory.ts";
+import { LatchedLevel } from "../disk/latched-level.ts";
 import type { LogOperation } from "./log-storage.ts";
 import { type ChainLink, checksum, describeFault, findFault, openRecord, writeU64 } from "./record.ts";
-import type { LogStart } from "./segment.ts";
+import type { LogStart } from "./segments/segment.ts";
 
 const hardStateKey: Buffer = Buffer.from([0, 1]);
 const startKey: Buffer = Buffer.from([0, 2]);

@@ -12,12 +12,12 @@
 
 import { access } from "node:fs/promises";
 import { join } from "node:path";
-import { declareSegments, hasLevelLog } from "../data-directory.ts";
-import { makeDirectoryDurably, removeDurably, syncDirectory } from "../files.ts";
+import { declareSegments, hasLevelLog } from "../directory/data-directory.ts";
+import { makeDirectoryDurably, removeDurably, syncDirectory } from "../disk/files.ts";
 import { lockDirectory } from "./directory-lock.ts";
 import { DiskLogFiles } from "./disk-log-files.ts";
 import { destroyLevel, LevelLog } from "./level-log.ts";
-import { SegmentLog } from "./segment-log.ts";
+import { SegmentLog } from "./segments/segment-log.ts";
 
 export interface LogDirectory {
   readonly files: DiskLogFiles;

@@ -3,8 +3,8 @@
  * What a durable log does: the seam between the log actor and a disk, real or simulated.
  */
 
-import type { PackedEntry } from "../../codec/entries.ts";
 import type { EntryId, HardState, LogIndex, SnapshotMetadata, Term, TermRun } from "../../raft/types.ts";
+import type { PackedEntry } from "../format/entries.ts";
 
 /** A change of the log. Several are one atomic write, in order. */
 export type LogOperation =

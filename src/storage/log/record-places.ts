@@ -3,7 +3,7 @@
  * Where the records of the log begin, in the log and on disk.
  */
 
-import { assert } from "../../errors/assert.ts";
+import { assert } from "../../base/errors/assert.ts";
 import type { LogIndex } from "../../raft/types.ts";
 
 /** Counts the bytes of all segments in use, one behind the other, without what lies unused at their ends. */

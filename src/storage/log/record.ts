@@ -10,9 +10,9 @@
  */
 
 import { hash } from "node:crypto";
-import { decodePacked, encodePackedBehind, type PackedEntry } from "../../codec/entries.ts";
-import { assert } from "../../errors/assert.ts";
+import { assert } from "../../base/errors/assert.ts";
 import type { ClusterTime, EntryId, LogIndex } from "../../raft/types.ts";
+import { decodePacked, encodePackedBehind, type PackedEntry } from "../format/entries.ts";
 
 /** Of a digest, these first bytes are kept. */
 export const checksumBytes = 16;

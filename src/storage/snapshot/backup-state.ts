@@ -9,27 +9,27 @@
  */
 
 import { crc32 } from "node:zlib";
+import { encode } from "../../base/cbor/codec.ts";
+import { operationsMax } from "../../kv/limits.ts";
+import { encodeLease } from "../../kv/machine/lease.ts";
+import { configurationRow } from "../../kv/machine/machine.ts";
+import { leaseBytesOf } from "../../kv/machine/staged-batch.ts";
+import { attachmentKey, currentKey, dueKey, leaseKey } from "../../kv/rows/keys.ts";
+import { emptyMeta, exchangeHash, type StateMeta } from "../../kv/rows/meta.ts";
+import { type EncodedRecord, encodeValue } from "../../kv/rows/record.ts";
+import type { Row } from "../../kv/rows/row.ts";
+import { type PlainSetting, rowsOfSettings } from "../../kv/setting.ts";
+import type { Configuration, EntryId, SnapshotMetadata } from "../../raft/types.ts";
 import {
   type BackupBlock,
   BackupFile,
   BackupFormatError,
   readBackup,
   type WholeBackup,
-} from "../../backup/backup-file.ts";
-import type { BackupHeader, BackupKey, BackupLease, BackupTotals } from "../../backup/format.ts";
-import type { BackupInput } from "../../backup/source.ts";
-import { encode } from "../../codec/codec.ts";
-import { operationLevels, settingLevel } from "../../codec/level.ts";
-import { attachmentKey, currentKey, dueKey, leaseKey } from "../../kv/keys.ts";
-import { encodeLease } from "../../kv/lease.ts";
-import { operationsMax } from "../../kv/limits.ts";
-import { configurationRow } from "../../kv/machine.ts";
-import { emptyMeta, exchangeHash, type StateMeta } from "../../kv/meta.ts";
-import { type EncodedRecord, encodeValue } from "../../kv/record.ts";
-import type { Row } from "../../kv/row.ts";
-import { type PlainSetting, rowsOfSettings } from "../../kv/setting.ts";
-import { leaseBytesOf } from "../../kv/staged-batch.ts";
-import type { Configuration, EntryId, SnapshotMetadata } from "../../raft/types.ts";
+} from "../backup/backup-file.ts";
+import type { BackupHeader, BackupKey, BackupLease, BackupTotals } from "../backup/format.ts";
+import type { BackupInput } from "../backup/source.ts";
+import { operationLevels, settingLevel } from "../format/level.ts";
 import { snapshotStepBytes } from "../state/state-storage.ts";
 import type { SnapshotHeader } from "./format.ts";
 import type { SnapshotJobs } from "./jobs.ts";

@@ -14,11 +14,11 @@
  */
 
 import { crc32 } from "node:zlib";
-import { decode, encode } from "../../codec/codec.ts";
-import { isBytes } from "../../kv/bytes.ts";
-import { rowPrefixes } from "../../kv/keys.ts";
-import { decodeMeta, encodeMeta, type StateMeta } from "../../kv/meta.ts";
-import { RecordFormatError } from "../../kv/record.ts";
+import { decode, encode } from "../../base/cbor/codec.ts";
+import { isBytes } from "../../kv/rows/bytes.ts";
+import { rowPrefixes } from "../../kv/rows/keys.ts";
+import { decodeMeta, encodeMeta, type StateMeta } from "../../kv/rows/meta.ts";
+import { RecordFormatError } from "../../kv/rows/record.ts";
 import type { SnapshotMetadata } from "../../raft/types.ts";
 import type { Row } from "../state/state-storage.ts";
 

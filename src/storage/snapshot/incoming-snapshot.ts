@@ -4,10 +4,10 @@
  */
 
 import { type FileHandle, open } from "node:fs/promises";
-import { StorageError } from "../../errors/balsa-error.ts";
+import { StorageError } from "../../base/errors/balsa-error.ts";
 import type { EntryId, NodeId, SnapshotMetadata } from "../../raft/types.ts";
-import { isDiskFull } from "../disk-space.ts";
-import { errorCode, privateFileMode, removeDurably } from "../files.ts";
+import { isDiskFull } from "../disk/disk-space.ts";
+import { errorCode, privateFileMode, removeDurably } from "../disk/files.ts";
 import type { SnapshotJobs } from "./jobs.ts";
 import type { SnapshotDirectory } from "./snapshot-directory.ts";
 

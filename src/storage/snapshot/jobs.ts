@@ -6,7 +6,7 @@
 
 import { fileURLToPath } from "node:url";
 import { Piscina } from "piscina";
-import { inspectTable } from "../state/table-file.ts";
+import { inspectTable } from "../state/verify/table-file.ts";
 import type { BlockHead } from "./format.ts";
 import { type DeflatedBlock, deflateBlock, type Inspection, inflateBlock, inspectSnapshot } from "./job.ts";
 

@@ -5,11 +5,11 @@
 
 import { type FileHandle, open } from "node:fs/promises";
 import { crc32 } from "node:zlib";
-import { StorageError } from "../../errors/balsa-error.ts";
-import { metaKey } from "../../kv/keys.ts";
-import { addNumberedRow, encodeMeta, type StateMeta } from "../../kv/meta.ts";
-import type { RowChange } from "../../kv/row.ts";
-import { errorCode } from "../files.ts";
+import { StorageError } from "../../base/errors/balsa-error.ts";
+import { metaKey } from "../../kv/rows/keys.ts";
+import { addNumberedRow, encodeMeta, type StateMeta } from "../../kv/rows/meta.ts";
+import type { RowChange } from "../../kv/rows/row.ts";
+import { errorCode } from "../disk/files.ts";
 import {
   blockHeadBytes,
   decodeBlockHead,

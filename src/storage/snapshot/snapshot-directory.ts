@@ -11,9 +11,9 @@
 
 import { type FileHandle, open, readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { StorageError } from "../../errors/balsa-error.ts";
+import { StorageError } from "../../base/errors/balsa-error.ts";
 import type { EntryId, SnapshotMetadata } from "../../raft/types.ts";
-import { errorCode, makeDirectoryDurably, removeDurably, renameDurably } from "../files.ts";
+import { errorCode, makeDirectoryDurably, removeDurably, renameDurably } from "../disk/files.ts";
 import type { SnapshotHeader } from "./format.ts";
 import type { SnapshotJobs } from "./jobs.ts";
 

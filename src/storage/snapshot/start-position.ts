@@ -7,8 +7,8 @@
  * (docs/backup.md, "Revisions after a restore").
  */
 
-import type { BackupHeader } from "../../backup/format.ts";
-import { StartError } from "../../errors/balsa-error.ts";
+import { StartError } from "../../base/errors/balsa-error.ts";
+import type { BackupHeader } from "../backup/format.ts";
 
 export interface StartPosition {
   readonly revision: number;

@@ -5,8 +5,8 @@
 
 import { createHash } from "node:crypto";
 import { type FileHandle, open } from "node:fs/promises";
-import { StorageError } from "../../errors/balsa-error.ts";
-import { errorCode, privateFileMode } from "../files.ts";
+import { StorageError } from "../../base/errors/balsa-error.ts";
+import { errorCode, privateFileMode } from "../disk/files.ts";
 import type { StateSnapshot } from "../state/state-storage.ts";
 import {
   blockBytesTarget,

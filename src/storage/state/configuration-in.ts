@@ -4,10 +4,10 @@
  */
 
 import { crc32 } from "node:zlib";
-import { decode } from "../../codec/codec.ts";
-import { configurationKey } from "../../kv/keys.ts";
-import { configurationOf } from "../../kv/machine.ts";
-import type { RowReader } from "../../kv/row.ts";
+import { decode } from "../../base/cbor/codec.ts";
+import { configurationOf } from "../../kv/machine/machine.ts";
+import { configurationKey } from "../../kv/rows/keys.ts";
+import type { RowReader } from "../../kv/rows/row.ts";
 import type { Configuration } from "../../raft/types.ts";
 
 /** Null before the first change of members. */

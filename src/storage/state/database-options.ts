@@ -22,7 +22,7 @@ export const stateDatabaseOptions: StateDatabaseOptions = {
   valueEncoding: "view",
   multithreading: true,
   // A full buffer is synced as one table, and the syncs of the log wait behind it. The numbered rows have to cover two
-  // buffers (src/kv/meta.ts).
+  // buffers (src/kv/rows/meta.ts).
   writeBufferSize: 8 * 1024 * 1024,
   cacheSize: 16 * 1024 * 1024,
   compression: false,

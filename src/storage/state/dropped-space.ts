@@ -8,7 +8,7 @@
  * so much is written that LevelDB merges anyway.
  */
 
-import { afterRevision, compareBytes, historyKey, rangeOf, rowPrefixes } from "../../kv/keys.ts";
+import { afterRevision, compareBytes, historyKey, rangeOf, rowPrefixes } from "../../kv/rows/keys.ts";
 import type { StateStorage } from "./state-storage.ts";
 
 /** Rows in files, and what is to be known of these. */

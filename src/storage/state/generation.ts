@@ -10,7 +10,7 @@
 import { readdir, realpath } from "node:fs/promises";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
-import { makeDirectoryDurably, readTextIfPresent, removeDurably, writeFileDurably } from "../files.ts";
+import { makeDirectoryDurably, readTextIfPresent, removeDurably, writeFileDurably } from "../disk/files.ts";
 
 const currentName = "CURRENT";
 const currentPattern = /^balsa-state 1 generation (\d{1,15}) ([0-9a-f]{8})\n$/;

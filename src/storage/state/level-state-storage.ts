@@ -9,9 +9,9 @@
 
 import { setImmediate } from "node:timers/promises";
 import type { Level } from "level";
-import { StorageError } from "../../errors/balsa-error.ts";
-import type { RowChange, RowChanges } from "../../kv/row.ts";
-import { LatchedLevel } from "../latched-level.ts";
+import { StorageError } from "../../base/errors/balsa-error.ts";
+import type { RowChange, RowChanges } from "../../kv/rows/row.ts";
+import { LatchedLevel } from "../disk/latched-level.ts";
 import { stateDatabaseOptions } from "./database-options.ts";
 import type { SpacedRows } from "./dropped-space.ts";
 import { readScattered, type ScannedRows, type ScatteredScan } from "./scattered-rows.ts";
@@ -51,7 +51,7 @@ export class LevelStateStorage implements StateStorage, SpacedRows {
   /** `database` is open, and closed with this. */
   constructor(database: StateDatabase) {
     this.#database = database;
-    // The database holds it until it is closed. That keeps the shape of batches (src/actor/shapes.ts).
+    // The database holds it until it is closed. That keeps the shape of batches (src/actors/runtime/shapes.ts).
     database.batch();
   }
 

@@ -16,21 +16,21 @@
  */
 
 import { crc32 } from "node:zlib";
-import { currentKey, metaKey } from "../../kv/keys.ts";
-import { decodeMeta } from "../../kv/meta.ts";
-import { type CurrentRecord, decodeRecord, recordOfRow } from "../../kv/record.ts";
+import { currentKey, metaKey } from "../../kv/rows/keys.ts";
+import { decodeMeta } from "../../kv/rows/meta.ts";
+import { type CurrentRecord, decodeRecord, recordOfRow } from "../../kv/rows/record.ts";
 import type { KeyRead, StateMoment, StateView } from "../../kv/state-view.ts";
-import { hashOfKey } from "./key-hash.ts";
-import { LevelRowMoment } from "./level-row-moment.ts";
+import { hashOfKey } from "./cache/key-hash.ts";
+import { RecentRows } from "./cache/recent-rows.ts";
+import { LevelRowMoment } from "./level-row-view.ts";
 import { openStateDatabase, type StateDatabase } from "./level-state-storage.ts";
 import { PendingRows } from "./pending-rows.ts";
-import { RecentRows } from "./recent-rows.ts";
+import { RowStateMoment } from "./read/row-read-view.ts";
 import { RedoFile } from "./redo-file.ts";
-import { RowStateMoment } from "./row-state-moment.ts";
 import type { RowMoment } from "./state-storage.ts";
-import { verifiedNow } from "./verified.ts";
+import { verifiedNow } from "./verify/verified.ts";
 
-/** What the view needs of the board (src/actor/board.ts is one). */
+/** What the view needs of the board (src/actors/runtime/shared-counters.ts is one). */
 export interface RevisionCells {
   get(cell: "revisionApplied" | "compactedRevision"): number;
 }

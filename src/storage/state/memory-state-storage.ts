@@ -3,8 +3,8 @@
  * The state's rows in memory: for tests and simulation.
  */
 
-import { compareBytes, keyName } from "../../kv/keys.ts";
-import type { RowChanges, Scan } from "../../kv/row.ts";
+import { compareBytes, keyName } from "../../kv/rows/keys.ts";
+import type { RowChanges, Scan } from "../../kv/rows/row.ts";
 import {
   cursorBytes,
   type Row,

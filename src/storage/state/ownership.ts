@@ -10,8 +10,8 @@
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import type { Configuration, EntryId, SnapshotMetadata } from "../../raft/types.ts";
-import type { NodeIdentity } from "../data-directory.ts";
-import { readTextIfPresent, removeDurably, writeFileDurably } from "../files.ts";
+import type { NodeIdentity } from "../directory/data-directory.ts";
+import { readTextIfPresent, removeDurably, writeFileDurably } from "../disk/files.ts";
 import { decodeHeader, fixedHeadBytes, headerBytesOf, SnapshotFormatError } from "../snapshot/format.ts";
 import type { SnapshotDirectory } from "../snapshot/snapshot-directory.ts";
 

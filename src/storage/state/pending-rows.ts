@@ -8,15 +8,15 @@
  */
 
 import { crc32 } from "node:zlib";
-import { StorageError } from "../../errors/balsa-error.ts";
-import { keyName, metaKey } from "../../kv/keys.ts";
-import { decodeMeta } from "../../kv/meta.ts";
-import { isBefore, overlaid } from "../../kv/read-ahead.ts";
-import type { Row, RowChange, RowReader, Scan } from "../../kv/row.ts";
-import { changesWithin } from "../../kv/staged-rows.ts";
+import { StorageError } from "../../base/errors/balsa-error.ts";
+import { keyName, metaKey } from "../../kv/rows/keys.ts";
+import { decodeMeta } from "../../kv/rows/meta.ts";
+import { isBefore, overlaid } from "../../kv/rows/read-ahead.ts";
+import type { Row, RowChange, RowReader, Scan } from "../../kv/rows/row.ts";
+import { changesWithin } from "../../kv/rows/staged-rows.ts";
 import type { RedoBatch } from "./redo-file.ts";
 import type { RowCursor, RowMoment } from "./state-storage.ts";
-import { verifiedNow } from "./verified.ts";
+import { verifiedNow } from "./verify/verified.ts";
 
 export interface ReadableRows extends RowReader {
   moment(): RowMoment;

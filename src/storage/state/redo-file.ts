@@ -11,10 +11,10 @@
 import { closeSync, openSync, readSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
-import { StorageError } from "../../errors/balsa-error.ts";
-import { putUint32, putWhole, uint32At, wholeAt } from "../../kv/keys.ts";
-import type { RowChange, RowChanges } from "../../kv/row.ts";
-import { errorCode, privateFileMode, removeDurably } from "../files.ts";
+import { StorageError } from "../../base/errors/balsa-error.ts";
+import { putUint32, putWhole, uint32At, wholeAt } from "../../kv/rows/keys.ts";
+import type { RowChange, RowChanges } from "../../kv/rows/row.ts";
+import { errorCode, privateFileMode, removeDurably } from "../disk/files.ts";
 
 export interface RedoBatch<Rows extends RowChanges = readonly RowChange[]> {
   /** As `StateMeta.batch`. */

@@ -4,8 +4,8 @@
  * few keys each, and lie close to each other.
  */
 
-import { compareBytes } from "../../kv/keys.ts";
-import type { Row, Scan } from "../../kv/row.ts";
+import { compareBytes } from "../../kv/rows/keys.ts";
+import type { Row, Scan } from "../../kv/rows/row.ts";
 
 /** What is used of LevelDB's iterator. */
 export interface SeekingIterator {

@@ -4,10 +4,10 @@
  * store's thread alone; other threads read through a `StateView`.
  */
 
-import type { Row, RowChanges, RowReader, Scan } from "../../kv/row.ts";
+import type { Row, RowChanges, RowReader, Scan } from "../../kv/rows/row.ts";
 import type { Order } from "../../kv/transaction.ts";
 
-export type { Row } from "../../kv/row.ts";
+export type { Row } from "../../kv/rows/row.ts";
 
 /** Rows with keys in [from, to), ascending unless `order` says otherwise; reading stops at either bound, but gives at least one row. */
 export interface RowRange {

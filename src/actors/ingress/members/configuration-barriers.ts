@@ -9,7 +9,7 @@
 import type { LogIndex } from "../../../raft/types.ts";
 import type { ConfigurationShown } from "../../protocol/ingress-raft.ts";
 import type { Parts } from "../parts.ts";
-import type { Barrier, ConfirmedReads } from "../reads/confirmed-reads.ts";
+import type { Barrier, ConfirmedReads } from "../read-index.ts";
 
 /** A request that changes nothing waits no longer than this. Then it is answered by what this node knows. */
 export const catchUpMsMax = 1_000;

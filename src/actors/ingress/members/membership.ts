@@ -12,11 +12,11 @@
  * again before this node has caught up again: what became of the first attempt is in its configuration then.
  */
 
-import type { ErrorCode } from "../../../errors/codes.ts";
+import type { ErrorCode } from "../../../base/errors/codes.ts";
 import type { ConfigurationStep } from "../../../raft/types.ts";
 import type { ProposalAccepted, ProposalRefused } from "../../protocol/ingress-raft.ts";
 import type { Parts } from "../parts.ts";
-import type { Barrier } from "../reads/confirmed-reads.ts";
+import type { Barrier } from "../read-index.ts";
 import type { MemberChange } from "../request.ts";
 import type { Ticket } from "../ticket.ts";
 import type { Holder, Wait } from "../waits.ts";

@@ -3,7 +3,7 @@
  * What the applied configuration, and what the leader knows of each member, say about a change of members.
  */
 
-import type { ErrorCode } from "../../../errors/codes.ts";
+import type { ErrorCode } from "../../../base/errors/codes.ts";
 import { isVoter, levelOf } from "../../../raft/members/configuration.ts";
 import { isRevoked, revocationLevel } from "../../../raft/members/revocation.ts";
 import type { Configuration, ConfigurationStep, Member } from "../../../raft/types.ts";

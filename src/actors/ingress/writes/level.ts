@@ -3,10 +3,10 @@
  * Writes that only later releases can read: refused until every member does (docs/formats.md, "Levels").
  */
 
-import { commandLevel, groupOptionsLevel, operationLevel, operationLevels } from "../../../codec/level.ts";
 import type { Command } from "../../../kv/command.ts";
 import { levelOf } from "../../../raft/members/configuration.ts";
 import type { Configuration } from "../../../raft/types.ts";
+import { commandLevel, groupOptionsLevel, operationLevel, operationLevels } from "../../../storage/format/level.ts";
 import { type Refusal, refusal } from "../refusal.ts";
 
 /** What a refusal calls the writes that a level has brought. */

@@ -4,7 +4,7 @@
  * never called "not applied".
  */
 
-import { errorKinds } from "../../../errors/codes.ts";
+import { errorKinds } from "../../../base/errors/codes.ts";
 import type { Result, Refusal as ResultRefusal } from "../../../kv/result.ts";
 import type { NodeView } from "../parts.ts";
 import { type Refusal, refusal, shuttingDown } from "../refusal.ts";

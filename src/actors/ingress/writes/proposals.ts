@@ -4,10 +4,15 @@
  * proposed again if it certainly was not and never will be applied (docs/architecture/reads-and-writes.md).
  */
 
-import { CommandFormatError, CommandLimitError, decodeCommand, encodeCommand } from "../../../codec/command.ts";
-import { assert } from "../../../errors/assert.ts";
+import { assert } from "../../../base/errors/assert.ts";
 import type { Command } from "../../../kv/command.ts";
 import { resultFromWire } from "../../../kv/result.ts";
+import {
+  CommandFormatError,
+  CommandLimitError,
+  decodeCommand,
+  encodeCommand,
+} from "../../../storage/format/command.ts";
 import type { ProposalAccepted, ProposalRefused } from "../../protocol/ingress-raft.ts";
 import type { WireResult } from "../../protocol/store-ingress.ts";
 import { ById } from "../by-id.ts";
@@ -17,7 +22,8 @@ import type { Outcome } from "../request.ts";
 import { Ticket } from "../ticket.ts";
 import type { Holder } from "../waits.ts";
 import { type Batch, batchOf, decided, type OnOutcome, type PendingWrite, slabOf } from "./batch.ts";
-import { Gathering } from "./gathering.ts";
+import { Gathering } from "./group-commit.ts";
+import { UnderWay } from "./in-flight.ts";
 import { levelRefusal } from "./level.ts";
 import {
   lateness,
@@ -31,7 +37,6 @@ import {
   removedMeanwhile,
 } from "./outcome.ts";
 import { addsData, storageFullDetail } from "./storage-full.ts";
-import { UnderWay } from "./under-way.ts";
 
 type WriteRequest = Pick<Command, "operation" | "principal" | "idempotency">;
 

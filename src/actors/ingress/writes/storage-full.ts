@@ -3,7 +3,7 @@
  * Which writes are refused while disks are nearly full, and what is said of it.
  */
 
-import { unreachable } from "../../../errors/assert.ts";
+import { unreachable } from "../../../base/errors/assert.ts";
 import type { Operation } from "../../../kv/command.ts";
 import type { TransactionOperation } from "../../../kv/transaction.ts";
 import type { SpaceChanged } from "../../protocol/ingress-raft.ts";

@@ -1,0 +1,56 @@
+/**
+ * @module
+ * Programs that use a cluster by the client library while its doors are changed, and what they meet.
+ */
+
+import { messageOf } from "../../../src/base/errors/caught.ts";
+import type { BalsaClient } from "../../../src/client/balsa-client.ts";
+
+export class ClientLoad {
+  calls = 0;
+  readonly failures: string[] = [];
+  #client: BalsaClient;
+  #isOver = false;
+  readonly #loops: Promise<unknown>;
+
+  constructor(client: BalsaClient, programs: number) {
+    this.#client = client;
+    this.#loops = Promise.all(Array.from({ length: programs }, (_, at) => this.#run(`a/program-${at}`)));
+  }
+
+  /** Later calls go by this client. */
+  use(client: BalsaClient): void {
+    this.#client = client;
+  }
+
+  /** Resolves when so many more calls have succeeded or failed. */
+  async more(count: number): Promise<void> {
+    const target = this.calls + count;
+    while (this.calls < target) await new Promise((resolve) => setTimeout(resolve, 20));
+  }
+
+  async stop(): Promise<void> {
+    this.#isOver = true;
+    await this.#loops;
+  }
+
+  /** Each call is a write, or the read that has to see it. */
+  async #run(key: string): Promise<void> {
+    for (let round = 1; !this.#isOver; round++) {
+      await this.#count(async () => void (await this.#client.put(key, String(round))));
+      await this.#count(async () => {
+        const value = await this.#client.getText(key);
+        if (value !== String(round)) throw new Error(`${key} is ${value}, and ${round} was written`);
+      });
+    }
+  }
+
+  async #count(call: () => Promise<void>): Promise<void> {
+    try {
+      await call();
+    } catch (cause) {
+      this.failures.push(messageOf(cause));
+    }
+    this.calls += 1;
+  }
+}

@@ -1,0 +1,213 @@
+/**
+ * @module
+ * Experiment: backups are taken from each node under load, and each is restored and compared with what was there.
+ */
+
+import { execFile } from "node:child_process";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import type { Item } from "../../../src/client/api/item.ts";
+import { BalsaClient } from "../../../src/client/balsa-client.ts";
+import { textOf } from "../../../src/client/support/bytes.ts";
+import { binaryPath } from "../../../src/cluster/package-files.ts";
+import { Load, longestGap } from "../../stage/load/load.ts";
+import { keyOf, type LoadReport, now } from "../../stage/load/load-protocol.ts";
+import { pause, type Stage, type StagedNode } from "../../stage/stage.ts";
+import { formatCount, formatMs } from "../../stage/table.ts";
+import type { Check, Experiment, RunOptions } from "../experiment.ts";
+
+const defaultKeys = 100_000;
+const keysAtOnce = 5_000;
+const writers = 16;
+const churnedKeys = 500;
+const beforeMs = 2_000;
+const gapMsMax = 2_000;
+
+interface Backup {
+  readonly node: StagedNode;
+  readonly file: string;
+  readonly revision: number;
+  readonly bytes: number;
+  readonly beganAt: number;
+  readonly endedAt: number;
+}
+
+export const backup: Experiment = {
+  name: "backup",
+  claim: "A backup that is taken from any node under load restores every key as it was at the backup's revision.",
+  does:
+    `Three nodes with ${formatCount(defaultKeys)} keys (--keys), ${writers} clients that put new ones, and one that ` +
+    "overwrites and deletes; a backup from each node. Each is restored to a new cluster, which a second node joins, and " +
+    "compared key by key with the old cluster as of its revision.",
+  async run(stage: Stage, { keys = defaultKeys }: RunOptions) {
+    const nodes = await stage.cluster(3);
+    const client = new BalsaClient({ endpoints: nodes.map((node) => node.url), timeoutMs: 30_000 });
+    const load = new Load({ urls: nodes.map((node) => node.url), writers, readers: 0, prefix: "backup" });
+    try {
+      stage.say(`putting ${formatCount(keys)} keys`);
+      await putKeys(client, keys);
+      const churn = new Churn(client);
+      await pause(beforeMs);
+      const backups: Backup[] = [];
+      for (const node of nodes) backups.push(await save(node, join(stage.directory, `${node.id}.balsa`)));
+      await pause(beforeMs);
+      await churn.stop();
+      const report = await load.stop();
+      const checks: Check[] = [];
+      for (const one of backups) checks.push(...(await compare(stage, client, one, report)));
+      return [...duringChecks(backups, report, churn.changes), ...checks];
+    } finally {
+      await load.terminate();
+      client.close();
+    }
+  },
+};
+
+async function balsa(...args: readonly string[]): Promise<Readonly<Record<string, unknown>>> {
+  const { stdout } = await promisify(execFile)(process.execPath, [binaryPath(), ...args, "-o", "json"]);
+  return JSON.parse(stdout) as Readonly<Record<string, unknown>>;
+}
+
+async function save(node: StagedNode, file: string): Promise<Backup> {
+  node.say(`taking a backup from ${node.id}`);
+  const beganAt = now();
+  const { revision, bytes } = await balsa("snapshot", "save", file, "--endpoints", node.url);
+  return { node, file, revision: Number(revision), bytes: Number(bytes), beganAt, endedAt: now() };
+}
+
+async function putKeys(client: BalsaClient, count: number): Promise<void> {
+  for (let from = 0; from < count; from += keysAtOnce) {
+    const pairs = Array.from({ length: Math.min(keysAtOnce, count - from) }, (_, at) => {
+      return [`loaded/${from + at}`, `value of ${from + at}`.padEnd(100, ".")] as const;
+    });
+    await client.putAll(Object.fromEntries(pairs));
+  }
+}
+
+/** Overwrites some keys and deletes others, so that the past differs from the present. */
+class Churn {
+  changes = 0;
+  readonly #running: Promise<void>;
+  #stopping = false;
+
+  constructor(client: BalsaClient) {
+    this.#running = this.#run(client);
+  }
+
+  async stop(): Promise<void> {
+    this.#stopping = true;
+    await this.#running;
+  }
+
+  async #run(client: BalsaClient): Promise<void> {
+    for (; !this.#stopping; this.changes++) {
+      const key = `churn/${(this.changes * 7) % churnedKeys}`;
+      if (this.changes % 3 === 2) await client.delete(key);
+      else await client.put(key, `change ${this.changes}`);
+    }
+  }
+}
+
+function duringChecks(backups: readonly Backup[], report: LoadReport, changes: number): readonly Check[] {
+  const gaps = backups.map(({ beganAt, endedAt }) => longestGap(report, beganAt, endedAt).ms);
+  const longest = Math.max(...gaps);
+  const sizes = backups.map(({ bytes, beganAt, endedAt }) => `${mibOf(bytes)} in ${formatMs(endedAt - beganAt)}`);
+  return [
+    { what: "backups from n1, n2, n3", wanted: "", measured: sizes.join(", "), holds: true },
+    {
+      what: "acknowledged writes, and overwritten or deleted",
+      wanted: "> 0",
+      measured: `${formatCount(report.writer.length)}, ${formatCount(changes)}`,
+      holds: report.writer.length > 0 && changes > 0,
+    },
+    {
+      what: "longest time without a write while a backup was taken",
+      wanted: `<= ${formatMs(gapMsMax)}`,
+      measured: formatMs(longest),
+      holds: longest <= gapMsMax,
+    },
+  ];
+}
+
+/** Restores it, lets a second node join, and reads all of both clusters there. */
+async function compare(
+  stage: Stage,
+  old: BalsaClient,
+  { node, file, revision, beganAt }: Backup,
+  report: LoadReport,
+): Promise<readonly Check[]> {
+  stage.say(`restoring the backup from ${node.id}`);
+  const places = await stage.places(2);
+  const [first, second] = places;
+  if (first === undefined || second === undefined) throw new RangeError("two nodes");
+  await balsa("snapshot", "restore", file, "--id", first.id, "--data", first.data);
+  await first.start();
+  await second.start(["--join", first.url]);
+  const restored = new BalsaClient({ endpoints: [second.url], timeoutMs: 30_000 });
+  try {
+    stage.say(`comparing it with revision ${revision}`);
+    const found = new Set<string>();
+    // A restore raises all revisions by one offset (docs/backup.md). Nothing has been written since.
+    await restored.get("churn/0");
+    const offset = restored.revision - revision;
+    const { same, different } = await differences(
+      old.list({ prefix: "" }, { revision }),
+      restored.list({ prefix: "" }),
+      found,
+      offset,
+    );
+    const missing = report.ackedAt.reduce((count, ackedAt, at) => {
+      const key = keyOf("backup", report.writer[at] ?? 0, report.sequence[at] ?? 0);
+      return count + (ackedAt < beganAt && !found.has(key) ? 1 : 0);
+    }, 0);
+    return [
+      {
+        what: `backup from ${node.id}: keys that differ from revision ${revision}`,
+        wanted: "0",
+        measured: `${different} of ${formatCount(same + different)}`,
+        holds: different === 0 && same > 0,
+      },
+      {
+        what: `backup from ${node.id}: writes acknowledged before it that it lacks`,
+        wanted: "0",
+        measured: String(missing),
+        holds: missing === 0,
+      },
+    ];
+  } finally {
+    restored.close();
+    await Promise.all(places.map((place) => place.kill()));
+  }
+}
+
+/** Walks both in the order of keys. The names of all restored keys go into `found`. */
+async function differences(
+  before: AsyncGenerator<Item, void, void>,
+  after: AsyncGenerator<Item, void, void>,
+  found: Set<string>,
+  offset: number,
+): Promise<{ readonly same: number; readonly different: number }> {
+  let [same, different] = [0, 0];
+  for (;;) {
+    const [{ value: one }, { value: other }] = await Promise.all([before.next(), after.next()]);
+    if (one === undefined && other === undefined) return { same, different };
+    if (other !== undefined) found.add(textOf(other.key));
+    if (one !== undefined && other !== undefined && isRestored(one, other, offset)) same++;
+    else different++;
+  }
+}
+
+function isRestored(before: Item, after: Item, offset: number): boolean {
+  return (
+    offset > 0 &&
+    Buffer.compare(before.key, after.key) === 0 &&
+    Buffer.compare(before.value, after.value) === 0 &&
+    before.version === after.version &&
+    before.createRevision + offset === after.createRevision &&
+    before.modRevision + offset === after.modRevision
+  );
+}
+
+function mibOf(bytes: number): string {
+  return `${(bytes / 2 ** 20).toFixed(1)} MiB`;
+}

@@ -1,0 +1,134 @@
+/**
+ * @module
+ * Experiment: a cluster of each earlier release is upgraded node by node under load, while each node leads in turn.
+ */
+
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { messageOf } from "../../../src/base/errors/caught.ts";
+import { type Build, buildOf } from "../../stage/build.ts";
+import { Load, longestGap, verifyOn } from "../../stage/load/load.ts";
+import { now } from "../../stage/load/load-protocol.ts";
+import { post } from "../../stage/member-calls.ts";
+import { leaderOf, type Stage, type StagedNode, until } from "../../stage/stage.ts";
+import { formatCount, formatMs } from "../../stage/table.ts";
+import { type Check, type Experiment, lossChecks } from "../experiment.ts";
+
+/** Every release whose nodes work beside today's (docs/formats.md). */
+const releases = ["2e3d62e", "dbe1cd9"];
+const writers = 16;
+const gapMsMax = 5_000;
+const root = fileURLToPath(new URL("../../../../", import.meta.url));
+
+export const upgrade: Experiment = {
+  name: "upgrade",
+  claim: "A cluster of an earlier release is upgraded node by node under load, and nothing acknowledged is lost.",
+  does:
+    `For each of ${releases.join(" and ")}: three nodes under load of ${writers} connections; one after the other is stopped and started as ` +
+    "today's build, and before and after each of these steps every node leads once; then the old build is started on an " +
+    "upgraded directory.",
+  async run(stage: Stage) {
+    const checks: Check[] = [];
+    for (const release of releases) {
+      const ofRelease = await upgradeFrom(release, stage);
+      checks.push(...ofRelease.map((check) => ({ ...check, what: `from ${release}: ${check.what}` })));
+    }
+    return checks;
+  },
+};
+
+async function upgradeFrom(release: string, stage: Stage): Promise<readonly Check[]> {
+  const old = await buildOf(release, { root, directory: join(stage.directory, release) });
+  const nodes = await stage.places(3);
+  await startWith(nodes, old);
+  const load = new Load({ urls: nodes.map((node) => node.url), writers, readers: 0, prefix: "upgrade" });
+  try {
+    const startedAt = now();
+    const led = [await leadInTurn(nodes)];
+    for (const node of nodes) {
+      await node.stop();
+      await node.start();
+      led.push(await leadInTurn(nodes));
+    }
+    const refusal = await refusalBy(old, nodes);
+    led.push(await leadInTurn(nodes));
+    const stoppedAt = now();
+    const report = await load.stop();
+    const verdicts = await verifyOn(nodes, load.prefix, report);
+    const gap = longestGap(report, startedAt, stoppedAt);
+    return [
+      ledCheck(led, nodes.length),
+      {
+        what: "the old build on an upgraded directory",
+        wanted: "refuses its format",
+        measured: refusal,
+        holds: /has format version \d+, this node reads \d+|has formats of level \d+, and this release reads/.test(
+          refusal,
+        ),
+      },
+      {
+        what: "acknowledged writes",
+        wanted: "> 0",
+        measured: formatCount(report.writer.length),
+        holds: report.writer.length > 0,
+      },
+      {
+        what: "longest time without one",
+        wanted: `<= ${formatMs(gapMsMax)}`,
+        measured: formatMs(gap.ms),
+        holds: gap.ms <= gapMsMax,
+      },
+      ...lossChecks(
+        verdicts,
+        nodes.map(({ id }) => id),
+      ),
+    ];
+  } finally {
+    await load.terminate();
+    await Promise.all(nodes.map((node) => node.stop()));
+  }
+}
+
+async function startWith([first, ...others]: readonly StagedNode[], { binary }: Build): Promise<void> {
+  if (first === undefined) return;
+  await first.start(["--bootstrap"], binary);
+  await Promise.all(others.map((node) => node.start(["--join", first.url], binary)));
+}
+
+/** What the old build says of a directory that today's has used; then that goes on there. */
+async function refusalBy(old: Build, [node]: readonly StagedNode[]): Promise<string> {
+  if (node === undefined) return "there is no node";
+  await node.stop();
+  const said = await node.start([], old.binary).then(
+    () => "it started",
+    (cause: unknown) => messageOf(cause),
+  );
+  await node.stop();
+  await node.start();
+  return said;
+}
+
+/** How many of the nodes led when they were asked to, and took a write then. */
+async function leadInTurn(nodes: readonly StagedNode[]): Promise<number> {
+  let led = 0;
+  for (const node of nodes) {
+    const isLeading = await until(15_000, async () => {
+      const leader = await leaderOf(nodes);
+      if (leader === node) return true;
+      await post(`${leader.url}/cluster/transfer`, { to: node.id }, "5s");
+      return undefined;
+    });
+    const written = await fetch(`${node.url}/key/led-by`, { method: "PUT", body: node.id });
+    if (isLeading === true && written.status === 204) led++;
+  }
+  return led;
+}
+
+function ledCheck(led: readonly number[], count: number): Check {
+  return {
+    what: "nodes that led in turn, before and after each step",
+    wanted: led.map(() => `${count}`).join(", "),
+    measured: led.join(", "),
+    holds: led.every((one) => one === count),
+  };
+}

@@ -1,0 +1,190 @@
+/**
+ * @module
+ * Experiment: cache groups over a slow origin, with a crowd at one missing key and an owner that stands still.
+ */
+
+import { Worker } from "node:worker_threads";
+import { type Hello, startHello } from "../../stage/hello.ts";
+import { autocannonTool } from "../../stage/load/autocannon.ts";
+import type { CrowdOptions, CrowdReport } from "../../stage/load/crowd-thread.ts";
+import type { Scenario } from "../../stage/load/scenario.ts";
+import { findWrk } from "../../stage/load/wrk.ts";
+import { freePorts } from "../../stage/ports.ts";
+import { type Stage, type StagedNode, until } from "../../stage/stage.ts";
+import { formatCount, formatMs, median } from "../../stage/table.ts";
+import type { Check, Experiment } from "../experiment.ts";
+import { CachedOrigin } from "./cached-origin.ts";
+
+const valueBytes = 256;
+const rounds = 9;
+const roundSeconds = 1;
+const warmUpSeconds = 3;
+const shareOfHello = 0.85;
+const crowd = 10_000;
+const crowdMsMax = 60_000;
+const keysWhileFrozen = 300;
+/** An owner is passed over after a second without a sign of life; the origin answers at once. */
+const frozenMsMax = 2_000;
+
+export const cache: Experiment = {
+  name: "cache",
+  claim:
+    "A cached read costs little more than a bare HTTP answer, a missing key is loaded once, and no dead owner is waited for.",
+  does:
+    `Three nodes with a cache group over an HTTP server; a cached value under load in turn with a bare node:http server; ` +
+    `${formatCount(crowd)} requests at once for one missing key; then SIGSTOP of a node that owns a third of the keys.`,
+  async run(stage: Stage) {
+    const origin = await CachedOrigin.start(valueBytes);
+    const hello = await startHello();
+    try {
+      const nodes = await startNodes(stage, origin.url);
+      await makeGroup(nodes, origin.url);
+      return [
+        await compareSpeed(stage, hello, nodes),
+        ...(await askAtOnce(stage, origin, nodes)),
+        ...(await freezeOwner(nodes)),
+      ];
+    } finally {
+      await hello.stop();
+      origin.stop();
+    }
+  },
+};
+
+async function startNodes(stage: Stage, origin: string): Promise<readonly StagedNode[]> {
+  const ports = await freePorts(6);
+  const sites = ["n1", "n2", "n3"].map((id, at) => {
+    const [http, raft] = [`127.0.0.1:${ports[2 * at]}`, `127.0.0.1:${ports[2 * at + 1]}`];
+    return { id, http, raft, args: ["--cache-origin", origin], within: [] };
+  });
+  return await stage.clusterAt(sites);
+}
+
+/** On all nodes when it resolves. */
+async function makeGroup(nodes: readonly StagedNode[], url: string): Promise<void> {
+  const body = JSON.stringify({ timeout: "60s", source: { origin: { url } } });
+  const made = await until(30_000, async () => {
+    const { status } = await fetch(`${nodes[0]?.url}/cache/g`, { method: "PUT", body });
+    return status === 201 ? true : undefined;
+  });
+  if (made === undefined) throw new Error("the cluster has not made the cache group");
+  for (const node of nodes) await until(10_000, async () => ((await countsOf(node)) === null ? undefined : true));
+}
+
+interface Counts {
+  readonly misses: number;
+  readonly loads: number;
+  readonly peerErrors: number;
+}
+
+async function countsOf(node: StagedNode): Promise<Counts | null> {
+  const answer = await fetch(`${node.url}/cache/g`);
+  return answer.status === 200 ? ((await answer.json()) as Counts) : null;
+}
+
+/** Each round of ours right beside one of the yardstick: machines change their speed from second to second. */
+async function compareSpeed(stage: Stage, hello: Hello, nodes: readonly StagedNode[]): Promise<Check> {
+  const tool = (await findWrk(stage.directory)) ?? autocannonTool;
+  const plain = { method: "GET", query: "", keys: "none", body: "" } as const;
+  const bare: Scenario = { ...plain, origin: hello.origin, path: "/" };
+  const node = await ownerOf("/_geecache/g/hot", nodes);
+  const cached: Scenario = { ...plain, origin: node.url, path: "/_geecache/g/hot" };
+  stage.say("warming up");
+  for (const scenario of [bare, cached]) await tool.measure(scenario, 0, warmUpSeconds);
+  const ratios: number[] = [];
+  let failed = 0;
+  for (let round = 1; round <= rounds; round++) {
+    stage.say(`measuring a cached read: round ${round} of ${rounds}`);
+    const yardstick = await tool.measure(bare, round, roundSeconds);
+    const ours = await tool.measure(cached, round, roundSeconds);
+    ratios.push(ours.perSecond / yardstick.perSecond);
+    failed += ours.failed;
+  }
+  const ratio = median(ratios);
+  return {
+    what: `cached reads a second × bare node:http, median of ${rounds}`,
+    wanted: `>= ${shareOfHello}, none failed`,
+    measured: `${ratio.toFixed(2)} (${Math.min(...ratios).toFixed(2)}–${Math.max(...ratios).toFixed(2)}), ${failed} failed`,
+    holds: ratio >= shareOfHello && failed === 0,
+  };
+}
+
+/** The node that loads a key which nobody has asked for yet. */
+async function ownerOf(path: string, nodes: readonly StagedNode[]): Promise<StagedNode> {
+  const before = await Promise.all(nodes.map(countsOf));
+  const [first] = nodes;
+  if (first === undefined) throw new Error("there are no nodes");
+  await fetch(`${first.url}${path}`);
+  const after = await Promise.all(nodes.map(countsOf));
+  return nodes.find((_, at) => (after[at]?.loads ?? 0) > (before[at]?.loads ?? 0)) ?? first;
+}
+
+/** The origin answers once all of them wait. */
+async function askAtOnce(stage: Stage, origin: CachedOrigin, nodes: readonly StagedNode[]): Promise<readonly Check[]> {
+  const [node] = nodes;
+  if (node === undefined) return [];
+  stage.say(`${formatCount(crowd)} requests for one missing key`);
+  const before = (await countsOf(node))?.misses ?? 0;
+  origin.hold();
+  const options: CrowdOptions = { url: `${node.url}/_geecache/g/missing`, count: crowd, timeoutMs: crowdMsMax };
+  const worker = new Worker(new URL("../../stage/load/crowd-thread.js", import.meta.url), { workerData: options });
+  const done = new Promise<CrowdReport>((resolve, reject) => {
+    worker.once("message", resolve).once("error", reject);
+  });
+  const waiting = await until(crowdMsMax / 2, async () => {
+    const misses = ((await countsOf(node))?.misses ?? 0) - before;
+    return misses >= crowd ? misses : undefined;
+  });
+  origin.release();
+  const report = await done;
+  const loads = origin.asked.get("/missing") ?? 0;
+  return [
+    {
+      what: `loads of a missing key for ${formatCount(crowd)} requests at once`,
+      wanted: "1",
+      measured: `${loads}, while ${waiting === undefined ? "fewer" : formatCount(waiting)} waited`,
+      holds: loads === 1 && waiting === crowd,
+    },
+    {
+      what: "of these answered, all with the same value",
+      wanted: formatCount(crowd),
+      measured: `${formatCount(report.answered)}${report.example === null ? "" : ` (${report.example})`}`,
+      holds: report.answered === crowd && report.values === 1,
+    },
+  ];
+}
+
+async function freezeOwner(nodes: readonly StagedNode[]): Promise<readonly Check[]> {
+  const [node, , frozen] = nodes;
+  if (node === undefined || frozen === undefined) return [];
+  frozen.say(`SIGSTOP of ${frozen.id}`);
+  frozen.process.signal("SIGSTOP");
+  try {
+    const tookMs: number[] = [];
+    let failed = 0;
+    for (let key = 0; key < keysWhileFrozen; key++) {
+      const askedAtMs = performance.now();
+      const { status } = await fetch(`${node.url}/_geecache/g/frozen-${key}`);
+      tookMs.push(performance.now() - askedAtMs);
+      if (status !== 200) failed++;
+    }
+    const passedOver = (await countsOf(node))?.peerErrors ?? 0;
+    const longestMs = Math.max(...tookMs);
+    return [
+      {
+        what: `longest of ${keysWhileFrozen} reads while an owner of a third of them stands still`,
+        wanted: `<= ${formatMs(frozenMsMax)}, none failed`,
+        measured: `${formatMs(longestMs)}, ${failed} failed`,
+        holds: longestMs <= frozenMsMax && failed === 0 && passedOver > 0,
+      },
+      {
+        what: "median of these reads",
+        wanted: "<= 50 ms",
+        measured: formatMs(median(tookMs)),
+        holds: median(tookMs) <= 50,
+      },
+    ];
+  } finally {
+    frozen.process.signal("SIGCONT");
+  }
+}

@@ -1,0 +1,59 @@
+/**
+ * @module
+ * What curl does with files, by the options that its users take.
+ */
+
+import { execFile } from "node:child_process";
+import { readFileSync, truncateSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import type { Check } from "../experiment.ts";
+
+/** Null when this machine has no curl. */
+export async function curlVersion(): Promise<string | null> {
+  try {
+    return (await promisify(execFile)("curl", ["--version"])).stdout.split(" ").slice(0, 2).join(" ");
+  } catch {
+    return null;
+  }
+}
+
+/** `urls` are nodes of one cluster; `bytes` is put at the first and read at the last. */
+export async function curlChecks(urls: readonly string[], bytes: Buffer, directory: string): Promise<readonly Check[]> {
+  const [to = "", from = ""] = [urls[0], urls.at(-1)];
+  const [sent, received, key] = [join(directory, "sent"), join(directory, "received"), "/key/clients/curl"];
+  const isWhole = (): boolean => readFileSync(received).equals(bytes);
+  const read = async (...args: readonly string[]): Promise<Answer> => await curl("-o", received, ...args, from + key);
+  writeFileSync(sent, bytes);
+  const checks: Check[] = [];
+  const see = (what: string, wanted: string, { status, downloaded }: Answer, ok: boolean): void => {
+    const measured = `${status}, ${downloaded} bytes, ${ok ? "as they were" : "and the file is wrong"}`;
+    checks.push({ what: `curl ${what}`, wanted, measured, holds: ok && measured.startsWith(wanted) });
+  };
+
+  const put = await curl("-T", sent, to + key);
+  see("-T file", "204", put, true);
+  see("-o file", `200, ${bytes.length} bytes`, await read(), isWhole());
+  see("--compressed", `200, ${bytes.length} bytes`, await read("--compressed"), isWhole());
+  see("-x, the node as its own proxy", `200, ${bytes.length} bytes`, await read("-x", from), isWhole());
+  const half = bytes.length >> 1;
+  truncateSync(received, half);
+  see("-C -, half of the file is there", `206, ${bytes.length - half} bytes`, await read("-C", "-"), isWhole());
+  const tail = await curl("-C", "5", "-T", sent, to + key);
+  await read();
+  see("-C 5 -T file: refused, and the value stays", "400", tail, isWhole());
+  return checks;
+}
+
+interface Answer {
+  readonly status: string;
+  /** Bytes of the body that came. */
+  readonly downloaded: string;
+}
+
+async function curl(...args: readonly string[]): Promise<Answer> {
+  const report = ["-sS", "-w", "%{stderr}%{http_code} %{size_download}"];
+  const { stderr } = await promisify(execFile)("curl", [...report, ...args], { encoding: "utf8" });
+  const [status = "", downloaded = ""] = stderr.split(" ");
+  return { status, downloaded };
+}

@@ -1,0 +1,71 @@
+/**
+ * @module
+ * Watches on keys that nobody changes, until their node is gone for a moment: what happens then must not be lost.
+ */
+
+import { pause, type StagedNode, until } from "../../stage/stage.ts";
+import type { Check } from "../experiment.ts";
+import type { ClientPackages, EventSourceClass } from "./packages.ts";
+
+/** Longer than a node leaves a quiet watch without a sign of life. */
+const quietMs = 13_000;
+/** For a node to come back, and for the packages to try again, which they do every few seconds. */
+const patienceMs = 20_000;
+
+/** `node` serves the watches and is killed; `other` takes a change meanwhile. */
+export async function quietWatchChecks(
+  { eventSources }: ClientPackages,
+  node: StagedNode,
+  other: StagedNode,
+): Promise<readonly Check[]> {
+  const key = "clients/quiet";
+  const watches = eventSources.map(
+    ([name, constructor]) => new QuietWatch(name, constructor, `${node.url}/watch?key=${key}`),
+  );
+  try {
+    await Promise.all(watches.map(({ opened }) => opened));
+    await pause(quietMs);
+    await node.kill();
+    await put(other, key, "while the node is gone");
+    await node.start();
+    await until(patienceMs, async () => (watches.every(({ seen }) => seen.length > 0) ? true : undefined));
+    await put(other, key, "after it");
+    await until(patienceMs, async () => (watches.every(({ seen }) => seen.length > 1) ? true : undefined));
+    return watches.map(({ name, seen }) => ({
+      what: `${name}: changes told to a quiet watch, its node gone at the first`,
+      wanted: "2",
+      measured: String(seen.length),
+      holds: seen.join() === "while the node is gone,after it",
+    }));
+  } finally {
+    for (const watch of watches) watch.close();
+  }
+}
+
+class QuietWatch {
+  readonly name: string;
+  readonly seen: string[] = [];
+  readonly opened: Promise<void>;
+  readonly #source: InstanceType<EventSourceClass>;
+
+  constructor(name: string, constructor: EventSourceClass, url: string) {
+    this.name = name;
+    this.#source = new constructor(url);
+    this.#source.addEventListener("put", ({ data }) => {
+      const { value } = JSON.parse(String(data)) as { readonly value: string };
+      this.seen.push(value);
+    });
+    this.opened = new Promise((resolve) => {
+      this.#source.addEventListener("open", () => resolve());
+    });
+  }
+
+  close(): void {
+    this.#source.close();
+  }
+}
+
+async function put(node: StagedNode, key: string, body: string): Promise<void> {
+  const answer = await fetch(`${node.url}/key/${key}`, { method: "PUT", body });
+  if (!answer.ok) throw new Error(`PUT was answered ${answer.status}: ${await answer.text()}`);
+}

@@ -1,0 +1,176 @@
+/**
+ * @module
+ * A case of `steady`: a node was away, and returns while large writes go on.
+ */
+
+import { readdirSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { defaults } from "../../../src/cluster/options/defaults.ts";
+import { readCurrentGeneration } from "../../../src/storage/state/generation.ts";
+import { Beside } from "../../stage/load/beside.ts";
+import { now } from "../../stage/load/load-protocol.ts";
+import { PacedPuts } from "../../stage/load/paced-puts.ts";
+import { leaderOf, pause, type Stage, type StagedNode, until } from "../../stage/stage.ts";
+import { formatCount, formatMs } from "../../stage/table.ts";
+import type { Check } from "../experiment.ts";
+
+interface Returning {
+  readonly name: string;
+  readonly perSecond: number;
+  readonly valueBytes: number;
+  readonly waitingMax: number;
+  /** Puts while the node is away. */
+  readonly sizes: readonly number[];
+}
+
+const kibibyte = 1024;
+
+const cases: readonly Returning[] = [
+  {
+    name: "a node returns, puts of 2.5 KB",
+    perSecond: 900,
+    valueBytes: 2.5 * kibibyte,
+    waitingMax: 512,
+    sizes: [10_000, 100_000],
+  },
+  {
+    name: "a node returns, puts of 1 MiB",
+    perSecond: 2,
+    valueBytes: kibibyte * kibibyte,
+    waitingMax: 8,
+    sizes: [30],
+  },
+];
+
+/** Of the start; then a node catches up at least as fast as it missed the writes. */
+const startMsMax = 20_000;
+/** After it has caught up, the writes go on for so long. */
+const goesOnMs = 5_000;
+const caughtUpWithinMs = 300_000;
+/** It has caught up when it reaches within that time what the leader has applied. */
+const lagMsMax = 1_000;
+const besideMsMax = 5_000;
+const staleMsMax = 500;
+/** As docs/architecture/snapshots.md says, and what is written while a snapshot is made. */
+const logBytesMax = 10 * defaults.snapshotLogBytes;
+const sampleMs = 250;
+
+export async function returningChecks(stage: Stage): Promise<readonly Check[]> {
+  const checks: Check[] = [];
+  for (const returning of cases)
+    for (const size of returning.sizes) checks.push(...(await run(stage, returning, size)));
+  return checks;
+}
+
+async function run(stage: Stage, returning: Returning, size: number): Promise<readonly Check[]> {
+  const nodes = await stage.cluster(3);
+  const leader = await leaderOf(nodes);
+  const [away, stays] = nodes.filter((node) => node !== leader);
+  if (away === undefined || stays === undefined) throw new Error("three nodes have a leader and two others");
+  await fetch(`${leader.url}/key/beside`, { method: "PUT", body: "beside" });
+  const beside = new Beside([
+    { name: "write", method: "PUT", url: `${leader.url}/key/beside` },
+    { name: "read", method: "GET", url: `${stays.url}/key/beside` },
+    { name: "stale read", method: "GET", url: `${stays.url}/key/beside?level=stale` },
+  ]);
+  const logs = new LogSizes(nodes);
+  const { perSecond, valueBytes, waitingMax } = returning;
+  const puts = new PacedPuts({ url: leader.url, prefix: "large", perSecond, valueBytes, waitingMax });
+  try {
+    await away.kill();
+    const termBefore = await termOf(leader);
+    stage.say(`${returning.name}: ${formatCount(size)} while it is away`);
+    while (puts.done < size) await pause(sampleMs);
+    const generationBefore = await generationOf(away);
+    await beside.waits();
+    const [doneBefore, startedAt] = [puts.done, now()];
+    // It is ready once it has caught up, which may take longer than a start may.
+    away.start().catch(() => undefined);
+    const caughtUp = await until(caughtUpWithinMs, async () => ((await keepsUp(leader, away)) ? true : undefined));
+    const tookMs = caughtUp === undefined ? Number.POSITIVE_INFINITY : now() - startedAt;
+    stage.say(`it has caught up after ${formatMs(tookMs)}`);
+    await pause(goesOnMs);
+    const keptUp = await keepsUp(leader, away);
+    const rate = ((puts.done - doneBefore) * 1_000) / (now() - startedAt);
+    await puts.stop();
+    const waits = await beside.waits();
+    const of = `${returning.name}, ${formatCount(size)} missed`;
+    const tookMsMax = startMsMax + (size * 1_000) / perSecond;
+    const installed = (await generationOf(away)) - generationBefore;
+    const elections = (await termOf(leader)) - termBefore;
+    return [
+      atMost(`${of}: caught up after`, tookMsMax, tookMs),
+      check(`${of}: keeps up ${formatMs(goesOnMs)} later`, "yes", keptUp ? "yes" : "no", keptUp),
+      check(`${of}: snapshots installed`, "<= 1", String(installed), installed <= 1),
+      check(`${of}: elections`, "0", String(elections), elections === 0),
+      check(`${of}: puts a second meanwhile`, "", rate.toFixed(0), true),
+      check(`${of}: puts refused or unknown`, "0", String(puts.failed), puts.failed === 0),
+      check(`${of}: largest log`, `<= ${mebibytes(logBytesMax)}`, mebibytes(logs.most), logs.most <= logBytesMax),
+      ...waits.map((wait) =>
+        atMost(`${of}: longest ${wait.name}`, wait.name === "stale read" ? staleMsMax : besideMsMax, wait.longestMs),
+      ),
+    ];
+  } finally {
+    logs.stop();
+    await puts.stop();
+    await beside.terminate();
+    await Promise.all(nodes.map((node) => node.kill()));
+  }
+}
+
+/** Does it reach in time what the leader has applied now? */
+async function keepsUp(leader: StagedNode, node: StagedNode): Promise<boolean> {
+  const asked = await leader.status();
+  if (asked === null) return false;
+  const reached = await until(lagMsMax, async () => {
+    const status = await node.status();
+    return status !== null && status.appliedIndex >= asked.appliedIndex ? true : undefined;
+  });
+  return reached === true;
+}
+
+/** Each installed snapshot makes the next generation of the state. */
+async function generationOf(node: StagedNode): Promise<number> {
+  return (await readCurrentGeneration(join(node.data, "state"))) ?? 0;
+}
+
+async function termOf(node: StagedNode): Promise<number> {
+  const status = await node.status();
+  if (status === null) throw new Error(`${node.id} does not answer`);
+  return status.term;
+}
+
+/** The most that the log of any node took. */
+class LogSizes {
+  most = 0;
+  readonly #timer: NodeJS.Timeout;
+
+  constructor(nodes: readonly StagedNode[]) {
+    this.#timer = setInterval(() => {
+      for (const { data } of nodes) this.most = Math.max(this.most, bytesIn(join(data, "log", "segments")));
+    }, sampleMs);
+  }
+
+  stop(): void {
+    clearInterval(this.#timer);
+  }
+}
+
+/** Files may go while they are counted. */
+function bytesIn(directory: string): number {
+  return readdirSync(directory).reduce((sum, name) => {
+    return sum + (statSync(join(directory, name), { throwIfNoEntry: false })?.size ?? 0);
+  }, 0);
+}
+
+function mebibytes(bytes: number): string {
+  return `${Math.ceil(bytes / kibibyte / kibibyte)} MiB`;
+}
+
+function atMost(what: string, most: number, measuredMs: number): Check {
+  return check(what, `<= ${formatMs(most)}`, formatMs(measuredMs), measuredMs <= most);
+}
+
+function check(what: string, wanted: string, shown: string, holds: boolean): Check {
+  return { what, wanted, measured: shown, holds };
+}

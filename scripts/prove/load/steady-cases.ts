@@ -1,0 +1,228 @@
+/**
+ * @module
+ * The cases of `steady`: requests that are allowed and heavy, at a usual size and at ten times that.
+ */
+
+import { boundsWithin, readOpenFiles } from "../../../src/cluster/host/open-files.ts";
+import { now } from "../../stage/load/load-protocol.ts";
+import { longestWaitFor, WatchCrowd } from "../../stage/load/watch-crowd.ts";
+import type { StagedNode } from "../../stage/stage.ts";
+import { pause, until } from "../../stage/stage.ts";
+import { formatCount } from "../../stage/table.ts";
+import type { Check } from "../experiment.ts";
+import { writesForLong } from "./steady-writes.ts";
+
+export interface SteadyCase {
+  readonly name: string;
+  /** The larger one is the most that is allowed, where there is a limit. */
+  readonly sizes: readonly [usual: number, tenfold: number];
+  /** The longest wait of a small write beside the larger size; and so of a linearizable read, which reflects what is committed. */
+  readonly writeMsMax: number;
+  /** What a node may keep of its own memory half a minute later, in MiB; left out: not looked at. */
+  readonly keptMiBMax?: number;
+  /** What this machine allows, where that may be less than the sizes. */
+  readonly most?: () => Most;
+  /** Brings the cluster to where the heavy part begins; not measured. Gives that part, which may say how late something was. */
+  readonly prepare: (nodes: readonly StagedNode[], size: number) => Promise<() => Promise<Heavy>>;
+}
+
+export interface Most {
+  readonly size: number;
+  /** What is in the way. */
+  readonly because: string;
+}
+
+/** What the heavy part says of itself. */
+export interface Heavy {
+  /** How much later than promised something happened. */
+  readonly lateMs?: number;
+  /** The longest waits of others that it may hold up. */
+  readonly waits?: readonly HeavyWait[];
+  /** What else it is held to. */
+  readonly checks?: readonly Check[];
+}
+
+export interface HeavyWait {
+  readonly name: string;
+  readonly longestMs: number;
+  readonly msMax: number;
+}
+
+/** Of leases that end together: two seconds, and a second for each 4 000 of them. */
+export function leaseLateMsMax(leases: number): number {
+  return 2_000 + leases / 4;
+}
+
+const pairsAtOnce = 5_000;
+const operationsAtOnce = 128;
+const lanes = 8;
+const timeout = "60s";
+const valueBytes = 100;
+const pollMs = 200;
+const mebibyte = 1024 * 1024;
+/** Of new watches and probes while many watches end: probes of Kubernetes wait no longer by default. */
+const answerMsMax = 1_000;
+
+export const steadyCases: readonly SteadyCase[] = [
+  {
+    name: "a range is deleted",
+    sizes: [10_000, 100_000],
+    writeMsMax: 5_000,
+    prepare: async ([node], size) => {
+      await putKeys(node, "range", size, valueBytes);
+      return async () => {
+        await ask(node, "DELETE", "/keys?prefix=range/");
+        return {};
+      };
+    },
+  },
+  {
+    name: "keys are put in one request",
+    sizes: [1_000, 10_000],
+    writeMsMax: 2_000,
+    prepare:
+      async ([node], size) =>
+      async () => {
+        await ask(node, "POST", "/key", Object.fromEntries(pairs("many", 0, size, valueBytes)));
+        return {};
+      },
+  },
+  {
+    name: "a lease ends with its keys",
+    sizes: [1_000, 10_000],
+    writeMsMax: 2_000,
+    prepare: async ([node], size) => {
+      const { id } = (await ask(node, "POST", "/lease", { ttl: "1h" })) as { readonly id: string };
+      await putLeased(node, "lease", size, () => ({ lease: id }));
+      return async () => {
+        await ask(node, "DELETE", `/lease/${id}`);
+        return {};
+      };
+    },
+  },
+  {
+    name: "leases end together",
+    sizes: [10_000, 100_000],
+    writeMsMax: 3_000,
+    prepare: async ([node], size) => {
+      const endsAt = now() + 10_000 + size / 3;
+      await putLeased(node, "leases", size, () => ({ ttl: `${Math.max(1_000, Math.round(endsAt - now()))}ms` }));
+      await pause(endsAt - 500 - now());
+      return async () => {
+        const gone = await until(120_000, async () => {
+          await pause(pollMs);
+          return (await leasesOf(node)) === 0 ? true : undefined;
+        });
+        return { lateMs: gone === undefined ? Number.POSITIVE_INFINITY : now() - endsAt };
+      };
+    },
+  },
+  {
+    name: "a process with watches is killed",
+    sizes: [1_000, 10_000],
+    writeMsMax: 2_000,
+    most: () => {
+      const { limit, ...files } = readOpenFiles(1);
+      const { watchesMax } = boundsWithin({ limit, ...files });
+      return { size: watchesMax, because: `a process may open ${formatCount(limit)} files here` };
+    },
+    prepare: async ([node], size) => {
+      const url = node?.url ?? "";
+      const crowd = await WatchCrowd.open({ url, watches: size });
+      return async () => {
+        await crowd.kill();
+        const [watchMs, probeMs] = await Promise.all([
+          longestWaitFor(url, "/watch?key=new"),
+          longestWaitFor(url, "/readyz"),
+        ]);
+        return {
+          waits: [
+            { name: "new watch", longestMs: watchMs, msMax: answerMsMax },
+            { name: "probe", longestMs: probeMs, msMax: answerMsMax },
+          ],
+        };
+      };
+    },
+  },
+  {
+    name: "values of 1 MiB are replaced",
+    sizes: [10, 100],
+    writeMsMax: 5_000,
+    keptMiBMax: 550,
+    prepare:
+      async ([node], size) =>
+      async () => {
+        await replaceValues(node, size);
+        return {};
+      },
+  },
+  writesForLong,
+];
+
+/** So many puts over ten keys, one after the other. */
+async function replaceValues(node: StagedNode | undefined, count: number): Promise<void> {
+  for (let at = 0; at < count; at += 1) {
+    const url = `${node?.url}/key/large/${at % 10}`;
+    const body = new Uint8Array(mebibyte).fill(at);
+    const answer = await fetch(url, { method: "PUT", headers: { "balsa-timeout": timeout }, body });
+    if (!answer.ok) throw new Error(`PUT ${url} answered ${answer.status}: ${await answer.text()}`);
+  }
+}
+
+async function putKeys(node: StagedNode | undefined, prefix: string, count: number, bytes: number): Promise<void> {
+  await inLanes(count, pairsAtOnce, async (from, to) => {
+    await ask(node, "POST", "/key", Object.fromEntries(pairs(prefix, from, to, bytes)));
+  });
+}
+
+async function putLeased(
+  node: StagedNode | undefined,
+  prefix: string,
+  count: number,
+  lease: () => object,
+): Promise<void> {
+  await inLanes(count, operationsAtOnce, async (from, to) => {
+    const puts = pairs(prefix, from, to, valueBytes).map(([key, value]) => ({ put: { key, value, ...lease() } }));
+    // biome-ignore lint/suspicious/noThenProperty: the name of the API
+    await ask(node, "POST", "/txn", { then: puts });
+  });
+}
+
+async function inLanes(
+  count: number,
+  atOnce: number,
+  work: (from: number, to: number) => Promise<void>,
+): Promise<void> {
+  let next = 0;
+  const lane = async (): Promise<void> => {
+    while (next < count) {
+      const from = next;
+      next = Math.min(count, next + atOnce);
+      await work(from, next);
+    }
+  };
+  await Promise.all(Array.from({ length: lanes }, lane));
+}
+
+function pairs(prefix: string, from: number, to: number, bytes: number): (readonly [string, string])[] {
+  return Array.from({ length: to - from }, (_, at) => {
+    const key = `${prefix}/${String(from + at).padStart(9, "0")}`;
+    return [key, key.padEnd(bytes, ".")] as const;
+  });
+}
+
+/** Listing their keys would cost the node more than ending them: it steps over all that were deleted. */
+async function leasesOf(node: StagedNode | undefined): Promise<number> {
+  const answer = await fetch(`${node?.url}/metrics`);
+  return Number(/^balsa_leases (\d+)$/m.exec(await answer.text())?.[1] ?? Number.NaN);
+}
+
+/** Throws unless it is answered as it should be. */
+async function ask(node: StagedNode | undefined, method: string, path: string, body?: object): Promise<unknown> {
+  const content = body === undefined ? {} : { body: JSON.stringify(body) };
+  const headers = { "balsa-timeout": timeout, "content-type": "application/json" };
+  const answer = await fetch(`${node?.url}${path}`, { method, headers, ...content });
+  const text = await answer.text();
+  if (!answer.ok) throw new Error(`${method} ${path} answered ${answer.status}: ${text}`);
+  return text === "" ? null : JSON.parse(text);
+}

@@ -1,0 +1,153 @@
+/**
+ * @module
+ * A case of `steady`: one client writes as fast as it can, and loses answers. Each write reads a value, too, so that its
+ * outcome is as large as one may be that is remembered whole. With idempotency keys alone, 64 MiB would be full after some
+ * 18 000 of them.
+ */
+
+import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
+import { BalsaClient } from "../../../src/client/balsa-client.ts";
+import { readNumber } from "../../stage/metrics.ts";
+import type { StagedNode } from "../../stage/stage.ts";
+import { formatCount } from "../../stage/table.ts";
+import type { Check } from "../experiment.ts";
+import type { SteadyCase } from "./steady-cases.ts";
+
+const writesAtOnce = 64;
+const keys = 1_000;
+const readKey = "read-by-writes";
+const readBytes = 3_500;
+/** One answer of so many is lost, with its connection. */
+const lostEvery = 400;
+const timeoutMs = 60_000;
+/** The first writes of a client have keys, and those for which a session had no number. */
+const idempotencyBytesMax = 4 * 1024 * 1024;
+const sessionBytesMax = 4 * 1024 * 1024;
+
+export const writesForLong: SteadyCase = {
+  name: "a client writes for long",
+  sizes: [5_000, 50_000],
+  writeMsMax: 2_000,
+  prepare: async (nodes, size) => {
+    const before = await versionsOf(nodes[0]);
+    const links = await Promise.all(nodes.map(({ url }) => LossyLink.open(new URL(url))));
+    return async () => {
+      const client = new BalsaClient({ endpoints: links.map(({ endpoint }) => endpoint), timeoutMs });
+      try {
+        await client.put(readKey, new Uint8Array(readBytes));
+        const failed = await write(client, size);
+        const lost = links.reduce((sum, link) => sum + link.lost, 0);
+        const counted = (await versionsOf(nodes[0])) - before;
+        return { checks: [...outcomeChecks({ size, failed, lost, counted }), ...(await memoryChecks(nodes[0]))] };
+      } finally {
+        client.close();
+        for (const link of links) link.close();
+      }
+    };
+  },
+};
+
+/** Gives the writes that failed, or whose outcome nobody knows. */
+async function write(client: BalsaClient, size: number): Promise<number> {
+  let [next, failed] = [0, 0];
+  const lane = async (): Promise<void> => {
+    while (next < size) {
+      const at = next++;
+      const put = { put: { key: `long/${at % keys}`, value: String(at) } };
+      // biome-ignore lint/suspicious/noThenProperty: the name of the API
+      await client.txn({ then: [put, { get: { key: readKey } }] }).catch(() => {
+        failed += 1;
+      });
+    }
+  };
+  await Promise.all(Array.from({ length: writesAtOnce }, lane));
+  return failed;
+}
+
+function outcomeChecks(seen: Readonly<Record<"size" | "failed" | "lost" | "counted", number>>): readonly Check[] {
+  const { size, failed, lost, counted } = seen;
+  return [
+    check("its writes that were refused or unknown", "0", String(failed), failed === 0),
+    check(
+      "its answers that were lost",
+      `>= ${Math.floor(size / lostEvery / 4)}`,
+      formatCount(lost),
+      lost >= size / lostEvery / 4,
+    ),
+    check(
+      "its writes as the versions of the keys count them",
+      formatCount(size),
+      formatCount(counted),
+      counted === size,
+    ),
+  ];
+}
+
+async function memoryChecks(node: StagedNode | undefined): Promise<readonly Check[]> {
+  const url = node?.url ?? "";
+  const idempotencyBytes = await readNumber(url, "balsa_idempotency_bytes");
+  const sessionBytes = await readNumber(url, "balsa_write_session_bytes");
+  return [
+    atMost("bytes of idempotency keys", idempotencyBytesMax, idempotencyBytes),
+    atMost("bytes of write sessions", sessionBytesMax, sessionBytes),
+  ];
+}
+
+async function versionsOf(node: StagedNode | undefined): Promise<number> {
+  const answer = await fetch(`${node?.url}/keys?prefix=long/&limit=${keys}&values=false`);
+  const { items } = (await answer.json()) as { readonly items: readonly { readonly version: number }[] };
+  return items.reduce((sum, { version }) => sum + version, 0);
+}
+
+/** Passes bytes between a client and a node, and cuts the connection in place of some answers. */
+class LossyLink {
+  lost = 0;
+  readonly #server: Server;
+  readonly #sockets = new Set<Socket>();
+  #answers = 0;
+
+  private constructor(target: URL) {
+    this.#server = createServer({ noDelay: true }, (client) => {
+      const node = connect({ host: target.hostname, port: Number(target.port), noDelay: true });
+      const cut = (): void => {
+        client.destroy();
+        node.destroy();
+        this.#sockets.delete(client);
+      };
+      this.#sockets.add(client);
+      for (const socket of [client, node]) socket.on("error", cut).on("close", cut);
+      client.on("data", (bytes) => node.write(bytes));
+      node.on("data", (bytes) => {
+        this.#answers += 1;
+        if (this.#answers % lostEvery !== 0) return void client.write(bytes);
+        this.lost += 1;
+        cut();
+      });
+    });
+  }
+
+  static async open(target: URL): Promise<LossyLink> {
+    const link = new LossyLink(target);
+    await new Promise<void>((resolve) => {
+      link.#server.listen(0, "127.0.0.1", resolve);
+    });
+    return link;
+  }
+
+  get endpoint(): string {
+    return `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
+  }
+
+  close(): void {
+    this.#server.close();
+    for (const socket of this.#sockets) socket.destroy();
+  }
+}
+
+function atMost(what: string, most: number, measured: number): Check {
+  return check(what, `<= ${formatCount(most)}`, formatCount(measured), measured <= most);
+}
+
+function check(what: string, wanted: string, measured: string, holds: boolean): Check {
+  return { what, wanted, measured, holds };
+}

@@ -1,0 +1,166 @@
+/**
+ * @module
+ * Experiment: nothing that is allowed stops the others.
+ */
+
+import { Beside, type Waits } from "../../stage/load/beside.ts";
+import { now } from "../../stage/load/load-protocol.ts";
+import { MemoryWatch } from "../../stage/memory-watch.ts";
+import { type Histogram, quantileBetween, readHistogram } from "../../stage/metrics.ts";
+import { processorMs } from "../../stage/processor-time.ts";
+import { leaderOf, pause, type Stage, type StagedNode } from "../../stage/stage.ts";
+import { formatCount, formatMs } from "../../stage/table.ts";
+import type { Check, Experiment } from "../experiment.ts";
+import { returningChecks } from "./returning.ts";
+import { type Heavy, leaseLateMsMax, type SteadyCase, steadyCases } from "./steady-cases.ts";
+
+/** Of what does not wait for the heavy request. */
+const besideMsMax = 500;
+/** After a load, until a node's memory is looked at again. */
+const restMs = 30_000;
+const gauges = ["balsa_heartbeat_gap_seconds", "balsa_heartbeat_heard_gap_seconds", "balsa_log_sync_seconds"] as const;
+
+export const steady: Experiment = {
+  name: "steady",
+  claim: "The largest requests that are allowed cause no election, and others wait for them within stated bounds.",
+  does:
+    `${steadyCases.length} heavy cases, each on three new nodes, at a usual size and at ten times that; beside it a key is put at the ` +
+    "leader every 25 ms, and read at a follower. Then a node that was away returns while large writes go on.",
+  async run(stage: Stage) {
+    const checks: Check[] = [];
+    for (const steadyCase of steadyCases) checks.push(...(await runCase(stage, steadyCase)));
+    checks.push(...(await returningChecks(stage)));
+    return checks;
+  },
+};
+
+async function runCase(stage: Stage, steadyCase: SteadyCase): Promise<readonly Check[]> {
+  const nodes = await stage.cluster(3);
+  const leader = await leaderOf(nodes);
+  const follower = nodes.find((node) => node !== leader) ?? leader;
+  await fetch(`${leader.url}/key/beside`, { method: "PUT", body: "beside" });
+  const beside = new Beside([
+    { name: "write", method: "PUT", url: `${leader.url}/key/beside` },
+    { name: "read", method: "GET", url: `${follower.url}/key/beside` },
+    { name: "stale read", method: "GET", url: `${follower.url}/key/beside?level=stale` },
+  ]);
+  const ordered = [leader, ...nodes.filter((node) => node !== leader)];
+  try {
+    const checks: Check[] = [];
+    for (const wanted of steadyCase.sizes) {
+      const { size, because } = sizeHere(steadyCase, wanted);
+      stage.say(`${steadyCase.name}: ${formatCount(size)}${because}`);
+      checks.push(...checksOf(steadyCase, size, await measured(ordered, beside, steadyCase, size)));
+    }
+    return checks;
+  } finally {
+    await beside.terminate();
+    await Promise.all(nodes.map((node) => node.kill()));
+  }
+}
+
+/** `because` says why it is less than wanted; empty when it is not. */
+function sizeHere({ most }: SteadyCase, wanted: number): { readonly size: number; readonly because: string } {
+  const limit = most?.();
+  if (limit === undefined || limit.size >= wanted) return { size: wanted, because: "" };
+  return { size: limit.size, because: `, not ${formatCount(wanted)}: ${limit.because}` };
+}
+
+interface Measured {
+  readonly heavy: Heavy;
+  readonly tookMs: number;
+  readonly waits: readonly Waits[];
+  readonly elections: number;
+  /** The longest gap between heartbeats or sync of a log, on any node. */
+  readonly coreMs: number;
+  /** Of all nodes together: what does not depend on who else uses the machine. */
+  readonly processorMs: number;
+  readonly memoryMiB: readonly [before: number, most: number];
+  /** Of the node that keeps most after a rest; null when the case does not ask. */
+  readonly keptMiB: number | null;
+}
+
+async function measured(
+  nodes: readonly StagedNode[],
+  beside: Beside,
+  steadyCase: SteadyCase,
+  size: number,
+): Promise<Measured> {
+  const heavyPart = await steadyCase.prepare(nodes, size);
+  const before = await histogramsOf(nodes);
+  const termBefore = await termOf(nodes);
+  await beside.waits();
+  const memory = new MemoryWatch(nodes);
+  try {
+    const processorBefore = processorOf(nodes);
+    const beganAt = now();
+    const heavy = await heavyPart();
+    const tookMs = now() - beganAt;
+    const usedMs = processorOf(nodes) - processorBefore;
+    const waits = await beside.waits();
+    const elections = (await termOf(nodes)) - termBefore;
+    const after = await histogramsOf(nodes);
+    const longest = after.map((histogram, at) => quantileBetween(before[at] ?? new Map(), histogram, 1));
+    const coreMs = Math.max(...longest.map(({ count, upperBound }) => (count === 0 ? 0 : upperBound * 1_000)));
+    const most = Math.max(...nodes.map((node) => memory.most(node).mebibytes));
+    const grown = Math.max(...nodes.map((node) => memory.grownMiB(node).own));
+    const keptMiB = steadyCase.keptMiBMax === undefined ? null : await keptAfterRest(nodes, memory);
+    const memoryMiB = [most - grown, most] as const;
+    return { heavy, tookMs, waits, elections, coreMs, processorMs: usedMs, memoryMiB, keptMiB };
+  } finally {
+    memory.stop();
+  }
+}
+
+async function keptAfterRest(nodes: readonly StagedNode[], memory: MemoryWatch): Promise<number> {
+  await pause(restMs);
+  return Math.max(...nodes.map((node) => memory.held(node)));
+}
+
+function checksOf({ name, writeMsMax, keptMiBMax = 0 }: SteadyCase, size: number, seen: Measured): readonly Check[] {
+  const of = `${name}, ${formatCount(size)}`;
+  const { heavy, tookMs, waits, elections, coreMs, memoryMiB, keptMiB } = seen;
+  const failed = waits.reduce((sum, wait) => sum + wait.failed, 0);
+  return [
+    check(
+      `${of}: took, and processor time of all nodes`,
+      "",
+      `${formatMs(tookMs)}, ${formatMs(seen.processorMs)}`,
+      true,
+    ),
+    ...waits.map((wait) =>
+      atMost(`${of}: longest ${wait.name}`, wait.name === "stale read" ? besideMsMax : writeMsMax, wait.longestMs),
+    ),
+    check(`${of}: refused or unknown`, "0", String(failed), failed === 0),
+    atMost(`${of}: longest gap between heartbeats, or sync of a log`, besideMsMax, coreMs),
+    ...(heavy.waits ?? []).map((wait) => atMost(`${of}: longest wait of a ${wait.name}`, wait.msMax, wait.longestMs)),
+    ...(heavy.lateMs === undefined ? [] : [atMost(`${of}: later than due`, leaseLateMsMax(size), heavy.lateMs)]),
+    ...(heavy.checks ?? []).map((one) => ({ ...one, what: `${of}: ${one.what}` })),
+    check(`${of}: elections`, "0", String(elections), elections === 0),
+    check(`${of}: memory of a node, before and at most`, "", memoryMiB.map((each) => `${each} MiB`).join(", "), true),
+    ...(keptMiB === null
+      ? []
+      : [check(`${of}: half a minute later`, `<= ${keptMiBMax} MiB`, `${keptMiB} MiB`, keptMiB <= keptMiBMax)]),
+  ];
+}
+
+async function histogramsOf(nodes: readonly StagedNode[]): Promise<readonly Histogram[]> {
+  return await Promise.all(nodes.flatMap((node) => gauges.map((gauge) => readHistogram(node.url, gauge))));
+}
+
+function processorOf(nodes: readonly StagedNode[]): number {
+  return nodes.reduce((sum, node) => sum + processorMs(node.process.pid), 0);
+}
+
+async function termOf(nodes: readonly StagedNode[]): Promise<number> {
+  const views = await Promise.all(nodes.map((node) => node.status()));
+  return Math.max(...views.map((view) => view?.term ?? 0));
+}
+
+function atMost(what: string, most: number, measuredMs: number): Check {
+  return check(what, `<= ${formatMs(most)}`, formatMs(measuredMs), measuredMs <= most);
+}
+
+function check(what: string, wanted: string, shown: string, holds: boolean): Check {
+  return { what, wanted, measured: shown, holds };
+}

@@ -1,0 +1,128 @@
+/**
+ * @module
+ * A cluster that is set up by the commands of docs/command-line.md and docs/tokens.md: certificates, three nodes, tokens.
+ */
+
+import { join } from "node:path";
+import { BalsaClient } from "../../src/client/balsa-client.ts";
+import { balsa } from "./member-calls.ts";
+import { freePorts } from "./ports.ts";
+import { type Stage, type StagedNode, until } from "./stage.ts";
+
+export type Mode = "off" | "both" | "required";
+
+const ids = ["n1", "n2", "n3"] as const;
+
+export class DoorsCluster {
+  readonly nodes: readonly StagedNode[];
+  /** `127.0.0.1:port`, for clients. */
+  readonly hosts: readonly string[];
+  readonly ca: string;
+  readonly #certs: string;
+  /** Secrets by the names of their tokens. */
+  readonly tokens: Map<string, string> = new Map();
+
+  private constructor(nodes: readonly StagedNode[], hosts: readonly string[], certs: string) {
+    this.nodes = nodes;
+    this.hosts = hosts;
+    this.#certs = certs;
+    this.ca = join(certs, "ca.crt");
+  }
+
+  /** Makes an authority and a certificate for each node, and starts none. */
+  static async place(stage: Stage, name: string): Promise<DoorsCluster> {
+    const ports = await freePorts(ids.length * 2);
+    const hosts = ids.map((_, at) => `127.0.0.1:${ports[at * 2]}`);
+    const sites = ids.map((id, at) => ({
+      ...{ id, http: hosts[at] ?? "", raft: `127.0.0.1:${ports[at * 2 + 1]}`, args: [], within: [] },
+      data: join(stage.directory, name, id),
+    }));
+    const cluster = new DoorsCluster(stage.placesAt(sites), hosts, join(stage.directory, name, "certs"));
+    stage.say("balsa cert init; balsa cert node n1, n2, n3");
+    await cluster.#run(["cert", "init"]);
+    for (const id of ids) await cluster.renew(id);
+    return cluster;
+  }
+
+  /** Makes a new certificate for a node that runs. */
+  async renew(id: string): Promise<void> {
+    await this.#run(["cert", "node", id, "--yes"]);
+  }
+
+  /** Starts, or starts anew, a node whose ports have these modes. */
+  async start(
+    node: StagedNode,
+    mode: Mode,
+    tokens: "off" | "accepted" | "required",
+    begin: readonly string[] = [],
+  ): Promise<void> {
+    await node.start([...this.#tlsOf(node.id, mode), "--tokens", tokens, ...begin]);
+  }
+
+  /** The first begins the cluster, the others join it. */
+  async startAll(mode: Mode, tokens: "off" | "accepted" | "required"): Promise<void> {
+    const [first, ...others] = this.nodes;
+    if (first === undefined) return;
+    await this.start(first, mode, tokens, ["--bootstrap"]);
+    const door = `${mode === "off" ? "http" : "https"}://${this.hosts[0]}`;
+    await Promise.all(others.map((node) => this.start(node, mode, tokens, ["--join", door])));
+  }
+
+  /** The first one is the admin's, made at a node's own directory. By that, the others are made. */
+  async createToken(name: string, rights: readonly string[]): Promise<void> {
+    const local = this.tokens.size === 0 ? ["--data", this.nodes[0]?.data ?? ""] : [];
+    const { stdout } = await this.balsa(["token", "create", name, ...rights, ...local]);
+    this.tokens.set(name, stdout.trim());
+  }
+
+  /** With TLS and the admin's token, if there is one. Throws when the command fails. */
+  async balsa(args: readonly string[]): Promise<{ readonly stdout: string }> {
+    const token = this.tokens.get("root");
+    const env = {
+      BALSA_ENDPOINTS: this.hosts.join(","),
+      BALSA_TLS_CA: this.ca,
+      ...(token === undefined ? {} : { BALSA_TOKEN: token }),
+    };
+    return await succeed(args, env);
+  }
+
+  client(isSecure: boolean, token?: string): BalsaClient {
+    return new BalsaClient({
+      endpoints: this.hosts,
+      ...(isSecure ? { tls: { ca: this.ca } } : {}),
+      ...(token === undefined ? {} : { token }),
+    });
+  }
+
+  /** Until all are members that vote, hear the leader, and keep the formats of today's level. */
+  async settle(client: BalsaClient): Promise<void> {
+    const settled = await until(30_000, async () => {
+      const members = await client.members.list().catch(() => []);
+      return members.filter(({ role, healthy }) => role === "voter" && healthy).length === ids.length
+        ? true
+        : undefined;
+    });
+    if (settled === undefined) throw new Error("the three nodes are no cluster after 30 s");
+  }
+
+  async #run(args: readonly string[]): Promise<void> {
+    await succeed([...args, "--dir", this.#certs], {});
+  }
+
+  #tlsOf(id: string, mode: Mode): readonly string[] {
+    if (mode === "off") return [];
+    const [cert, key] = [join(this.#certs, `node-${id}.crt`), join(this.#certs, `node-${id}.key`)];
+    return ["tls", "peer-tls"].flatMap((port) => [
+      ...[`--${port}`, mode, `--${port}-cert`, cert, `--${port}-key`, key, `--${port}-ca`, this.ca],
+    ]);
+  }
+}
+
+async function succeed(
+  args: readonly string[],
+  env: Readonly<Record<string, string>>,
+): Promise<{ readonly stdout: string }> {
+  const { code, stdout, stderr } = await balsa(args, env);
+  if (code === 0) return { stdout };
+  throw new Error(`balsa ${args.slice(0, 3).join(" ")}: ${stderr.trim()}`);
+}

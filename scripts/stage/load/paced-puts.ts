@@ -1,0 +1,69 @@
+/**
+ * @module
+ * Puts of new keys at a steady pace, as far as the node keeps up with it.
+ */
+
+import { randomBytes } from "node:crypto";
+import { Agent } from "node:http";
+import { call } from "../http-call.ts";
+
+export interface PacedPutsOptions {
+  readonly url: string;
+  readonly prefix: string;
+  readonly perSecond: number;
+  readonly valueBytes: number;
+  /** Puts that wait for an answer; no more are sent. */
+  readonly waitingMax: number;
+}
+
+const everyMs = 10;
+/** Longer than anything may take. */
+const timeoutMs = 60_000;
+
+export class PacedPuts {
+  readonly #options: PacedPutsOptions;
+  readonly #agent = new Agent({ keepAlive: true });
+  readonly #value: string;
+  readonly #waiting = new Set<Promise<void>>();
+  readonly #timer: NodeJS.Timeout;
+  #sinceMs: number = performance.now();
+  #sent = 0;
+  /** Acknowledged. */
+  done = 0;
+  /** Refused, or not known to be done. */
+  failed = 0;
+
+  constructor(options: PacedPutsOptions) {
+    this.#options = options;
+    // Nodes compress what they keep: equal bytes would cost them nothing there.
+    this.#value = randomBytes(options.valueBytes).toString("base64").slice(0, options.valueBytes);
+    this.#timer = setInterval(() => this.#send(), everyMs);
+  }
+
+  async stop(): Promise<void> {
+    clearInterval(this.#timer);
+    await Promise.all(this.#waiting);
+    this.#agent.destroy();
+  }
+
+  /** What could not be sent for want of answers is not made up for. */
+  #send(): void {
+    const { perSecond, waitingMax } = this.#options;
+    let due = Math.floor(((performance.now() - this.#sinceMs) * perSecond) / 1_000);
+    this.#sinceMs += (due * 1_000) / perSecond;
+    for (; due > 0 && this.#waiting.size < waitingMax; due -= 1) {
+      const put = this.#put().finally(() => this.#waiting.delete(put));
+      this.#waiting.add(put);
+    }
+  }
+
+  async #put(): Promise<void> {
+    const { url, prefix } = this.#options;
+    this.#sent += 1;
+    const headers = { "balsa-timeout": "60s" };
+    const key = `${url}/key/${prefix}/${this.#sent}`;
+    const answer = await call({ agent: this.#agent, method: "PUT", url: key, headers, timeoutMs, body: this.#value });
+    if (typeof answer === "object" && answer.status < 300) this.done += 1;
+    else this.failed += 1;
+  }
+}

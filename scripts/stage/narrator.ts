@@ -1,0 +1,36 @@
+/**
+ * @module
+ * Says on stderr what a long experiment is doing, while it does it.
+ */
+
+import { withProgress } from "../../src/cluster/launch/progress.ts";
+
+export type Say = (what: string) => void;
+
+const silenceMsMax = 20_000;
+
+/** Runs the work. Each thing that it says is a line with the time since the beginning; so is a long silence. */
+export async function narrated<T>(work: (say: Say) => Promise<T>): Promise<T> {
+  const startedAt = performance.now();
+  let last = "starting";
+  let silence: NodeJS.Timeout | undefined;
+  const write = (what: string): void => {
+    const seconds = Math.floor((performance.now() - startedAt) / 1_000);
+    process.stderr.write(`  ${String(seconds).padStart(4)} s  ${what}\n`);
+    clearTimeout(silence);
+    // A terminal shows the time at its last line.
+    if (!process.stderr.isTTY) silence = setTimeout(() => write(`still: ${last}`), silenceMsMax).unref();
+  };
+  const say: Say = (what) => {
+    last = what;
+    write(what);
+  };
+  try {
+    return await withProgress(
+      () => `        ${last}`,
+      () => work(say),
+    );
+  } finally {
+    clearTimeout(silence);
+  }
+}

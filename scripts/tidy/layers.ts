@@ -1,0 +1,76 @@
+/**
+ * @module
+ * Which folder may import which, and the check of a file's imports against that table.
+ */
+
+import { posix } from "node:path";
+
+interface Layer {
+  /** The layers whose code it may import. */
+  readonly code: readonly string[];
+  /** The layers from which it may import only types. */
+  readonly types: readonly string[];
+}
+
+const actor = ["base", "storage", "actors/runtime", "actors/protocol"];
+
+/**
+ * The layers: folders below `src`, and the other top folders. A file belongs to the last name that matches its path.
+ * A name in a list also allows the layers below that folder. A folder that is not in the table may import nothing.
+ */
+const layers: Readonly<Record<string, Layer>> = {
+  base: { code: [], types: [] },
+  raft: { code: [], types: [] },
+  kv: { code: [], types: ["raft"] },
+  client: { code: ["base"], types: [] },
+  storage: { code: ["base", "raft", "kv"], types: [] },
+  "actors/runtime": { code: ["base"], types: [] },
+  "actors/protocol": { code: ["base"], types: ["raft", "kv"] },
+  "actors/transport": { code: ["base", "storage"], types: ["raft"] },
+  "actors/raft": { code: [...actor, "raft", "actors/transport"], types: ["kv"] },
+  "actors/log": { code: actor, types: ["raft"] },
+  "actors/store": { code: [...actor, "raft", "kv"], types: [] },
+  "actors/ingress": { code: [...actor, "raft", "kv"], types: [] },
+  server: { code: [...actor, "raft", "kv", "actors/ingress"], types: [] },
+  cluster: { code: ["base", "client", "storage", "actors", "server"], types: ["raft", "kv"] },
+  cli: { code: ["base", "client", "storage", "cluster"], types: [] },
+  workers: { code: ["storage", "actors", "server"], types: [] },
+  scripts: { code: ["base", "kv", "client", "storage", "actors/transport", "cluster"], types: ["raft"] },
+};
+
+const importStart = /^(?:import|export)\b(?<type> type)?/;
+const target = /(?:\bfrom|\bimport\(|^import) ?"(?<path>\.[^"]+)"/;
+
+/** Tests may import what they test, and production never imports tests. */
+export function layerBreaches(
+  file: string,
+  lines: readonly string[],
+): { readonly line: number; readonly why: string }[] {
+  if (file.startsWith("test/")) return [];
+  const from = layerOf(file);
+  const breaches: { line: number; why: string }[] = [];
+  let typeOnly = false;
+  for (const [at, line] of lines.entries()) {
+    const start = importStart.exec(line);
+    if (start !== null) typeOnly = start.groups?.["type"] !== undefined;
+    const path = target.exec(line)?.groups?.["path"];
+    if (path === undefined) continue;
+    const to = layerOf(posix.join(posix.dirname(file), path));
+    if (to === from) continue;
+    const layer = layers[from];
+    const allowed = [...(layer?.code ?? []), ...(typeOnly ? (layer?.types ?? []) : [])].some((name) => isIn(to, name));
+    if (!allowed)
+      breaches.push({ line: at + 1, why: `${from} may not import ${typeOnly ? "types" : "code"} of ${to}` });
+  }
+  return breaches;
+}
+
+/** `src/actors/raft/state.ts` is in `actors/raft`, `src/raft/log/log.ts` in `raft`, `workers/log.ts` in `workers`. */
+function layerOf(file: string): string {
+  const path = file.replace(/^src\//, "");
+  return Object.keys(layers).findLast((name) => isIn(path, name)) ?? posix.dirname(path).replace(/\/.*/, "");
+}
+
+function isIn(path: string, folder: string): boolean {
+  return `${path}/`.startsWith(`${folder}/`);
+}

@@ -1,0 +1,50 @@
+/**
+ * @module
+ * Requests that wait until this node may begin with them. The table of waits is the only one that lists them.
+ */
+
+import type { Parts } from "../parts.ts";
+import { type Refusal, shuttingDown } from "../refusal.ts";
+import type { IngressRequest } from "../request.ts";
+import type { Ticket } from "../ticket.ts";
+import type { Holder, Wait } from "../waits.ts";
+
+export interface HeldRequest<Request extends IngressRequest = IngressRequest> extends Wait {
+  readonly request: Request;
+  /** The request's own deadline. It may be held for a shorter time. */
+  readonly askedDeadlineMs: number;
+}
+
+export class HeldRequests<Request extends IngressRequest = IngressRequest> implements Holder {
+  readonly #parts: Parts;
+  readonly #refusalOf: (request: Request) => Refusal;
+
+  /** `refusalOf` says what a request is told that was held until its time was over. */
+  constructor(parts: Parts, refusalOf: (request: Request) => Refusal) {
+    this.#parts = parts;
+    this.#refusalOf = refusalOf;
+  }
+
+  add(ticket: Ticket, request: Request, askedDeadlineMs: number, heldMsMax: number = Number.POSITIVE_INFINITY): void {
+    const { node, waits } = this.#parts;
+    const deadlineMs = Math.min(askedDeadlineMs, node.nowMs + heldMsMax);
+    const held: HeldRequest<Request> = { ticket, request, askedDeadlineMs, deadlineMs, holder: this };
+    waits.add(held);
+  }
+
+  /** Ends the waits of those that `mayGo`, and gives them in the order in which they came. Looks at the whole table. */
+  release(mayGo: (request: Request) => boolean = () => true): readonly HeldRequest<Request>[] {
+    const { waits } = this.#parts;
+    const held = waits.heldBy(this) as readonly HeldRequest<Request>[];
+    const released = held.filter(({ request }) => mayGo(request));
+    for (const { ticket } of released) waits.end(ticket);
+    return released;
+  }
+
+  /** Nothing else is kept of it. */
+  onCancelled(): void {}
+
+  onDeadline({ ticket, request }: HeldRequest<Request>, stopping: boolean): void {
+    this.#parts.out.answer(ticket, stopping ? shuttingDown : this.#refusalOf(request));
+  }
+}

@@ -1,0 +1,53 @@
+/**
+ * @module
+ * Changes of tokens and cache groups, and writes by token, that come before the cluster's level allows them. The leader of a
+ * new cluster raises the level within its first moments, so they wait a little before they are refused.
+ */
+
+import { assert } from "../../../base/errors/assert.ts";
+import { operationLevels } from "../../../storage/format/level.ts";
+import type { Parts } from "../parts.ts";
+import type { Refusal } from "../refusal.ts";
+import type { IngressRequest } from "../request.ts";
+import type { Ticket } from "../ticket.ts";
+import { levelRefusal } from "../writes/level.ts";
+import { type HeldRequest, HeldRequests } from "./held-requests.ts";
+
+const patienceMs = 2_000;
+
+/** Operations of this level and of later ones wait. Those of earlier levels are refused at once. */
+const patientLevel = operationLevels.setting;
+
+type Write = Extract<IngressRequest, { readonly kind: "write" }>;
+
+export class LevelWaits {
+  readonly #parts: Parts;
+  readonly #held: HeldRequests<Write>;
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+    this.#held = new HeldRequests<Write>(parts, (write) => {
+      const refusal = this.#refusalOf(write);
+      assert(refusal !== null, "a write is held only while it would be refused");
+      return refusal;
+    });
+  }
+
+  /** False when the request need not wait. */
+  take(ticket: Ticket, request: IngressRequest, deadlineMs: number): boolean {
+    if (request.kind !== "write") return false;
+    if (operationLevels[request.operation.kind] < patientLevel && request.principal === undefined) return false;
+    if (this.#refusalOf(request) === null) return false;
+    this.#held.add(ticket, request, deadlineMs, patienceMs);
+    return true;
+  }
+
+  /** Gives those that need not wait any more. */
+  onLeadershipChanged(): readonly HeldRequest[] {
+    return this.#held.release((write) => this.#refusalOf(write) === null);
+  }
+
+  #refusalOf(write: Write): Refusal | null {
+    return levelRefusal(write, this.#parts.node.leadership.configuration);
+  }
+}

@@ -1,0 +1,39 @@
+/**
+ * @module
+ * Holds requests for the status and the metrics until the node has read its term and revision from disk. Until then
+ * both would be 0, as if the node had lost its data.
+ */
+
+import type { Parts } from "../parts.ts";
+import { refusal } from "../refusal.ts";
+import type { Ticket } from "../ticket.ts";
+import { HeldRequests } from "./held-requests.ts";
+
+const starting = refusal("NO_LEADER", "this node is starting, and has not read its term and revision yet");
+
+export class StartWaits {
+  readonly #parts: Parts;
+  readonly #held: HeldRequests;
+  #isStarted = false;
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+    this.#held = new HeldRequests(parts, () => starting);
+  }
+
+  get isStarted(): boolean {
+    return this.#isStarted;
+  }
+
+  onRequest(ticket: Ticket, deadlineMs: number): void {
+    if (this.#isStarted) this.#parts.out.answer(ticket, { kind: "readable" });
+    else this.#held.add(ticket, { kind: "started" }, deadlineMs);
+  }
+
+  /** Raft sends its first `leadershipChanged` after the log and the store have opened, and the board shows both. */
+  onLeadershipChanged(): void {
+    if (this.#isStarted) return;
+    this.#isStarted = true;
+    for (const { ticket } of this.#held.release()) this.#parts.out.answer(ticket, { kind: "readable" });
+  }
+}

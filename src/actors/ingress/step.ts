@@ -1,0 +1,336 @@
+/**
+ * @module
+ * The ingress actor as a step function: what clients ask and what raft and store say goes in, answers and messages
+ * come out. No thread, socket or clock is in here.
+ */
+
+import { unreachable } from "../../base/errors/assert.ts";
+import { emptyConfiguration } from "../../raft/types.ts";
+import type { LeadershipChanged, RaftToIngress } from "../protocol/ingress-raft.ts";
+import type { StoreToIngress } from "../protocol/store-ingress.ts";
+import { Founding } from "./admission/founding.ts";
+import type { HeldRequest } from "./admission/held-requests.ts";
+import { LevelWaits } from "./admission/level-waits.ts";
+import { Redirects } from "./admission/redirects.ts";
+import { SettingsWaits } from "./admission/settings-waits.ts";
+import { StartWaits } from "./admission/start-waits.ts";
+import { ConfigurationBarriers } from "./members/configuration-barriers.ts";
+import { Inspections } from "./members/inspections.ts";
+import { LeaderView } from "./members/leader-view.ts";
+import { Membership } from "./members/membership.ts";
+import { Transfers } from "./members/transfers.ts";
+import { type Effects, Outbox } from "./outbox.ts";
+import type { IngressLimits, NodeView } from "./parts.ts";
+import { ConfirmedReads } from "./read-index.ts";
+import type { IngressRequest } from "./request.ts";
+import { Settings } from "./settings.ts";
+import type { Ticket } from "./ticket.ts";
+import { Waits } from "./waits.ts";
+import { KeepAlives } from "./writes/keep-alives.ts";
+import { Proposals } from "./writes/proposals.ts";
+
+export type IngressInput =
+  /** `deadlineMs` is of the clock that `Seen.nowMs` reads. A ticket is never used twice. */
+  | {
+      readonly kind: "request";
+      readonly ticket: Ticket;
+      readonly request: IngressRequest;
+      readonly deadlineMs: number;
+    }
+  | { readonly kind: "cancelled"; readonly ticket: Ticket }
+  | { readonly kind: "raft"; readonly messages: readonly RaftToIngress[] }
+  | { readonly kind: "store"; readonly messages: readonly StoreToIngress[] }
+  /** Reads go to that generation now, and older ones are closed. */
+  | { readonly kind: "viewOpened"; readonly generation: number }
+  /** More is to be seen on the board than when the last turn began. */
+  | { readonly kind: "stateMoved" }
+  /** `wakeAtMs` has come. */
+  | { readonly kind: "woken" }
+  | { readonly kind: "tick" }
+  /** Everything pending is to be settled by then. */
+  | { readonly kind: "stop"; readonly deadlineMs: number };
+
+/** What the owner sees when a turn begins. */
+export interface Seen {
+  /** Monotonic. */
+  readonly nowMs: number;
+  /** The board's: at least this much is applied and readable. */
+  readonly appliedIndex: number;
+  readonly revision: number;
+}
+
+export class Ingress {
+  /** Of the cluster, as far as they are known here. */
+  readonly settings: Settings = new Settings();
+  readonly #limits: IngressLimits;
+  readonly #node: NodeView;
+  readonly #waits = new Waits();
+  readonly #out = new Outbox(this.#waits);
+  readonly #founding: Founding;
+  readonly #writes: Proposals;
+  readonly #keepAlives: KeepAlives;
+  readonly #reads: ConfirmedReads;
+  readonly #redirects: Redirects;
+  readonly #levelWaits: LevelWaits;
+  readonly #settingsWaits: SettingsWaits;
+  readonly #startWaits: StartWaits;
+  readonly #configurations: ConfigurationBarriers;
+  readonly #membership: Membership;
+  readonly #transfers: Transfers;
+  readonly #inspections: Inspections;
+  #stopDeadlineMs = Number.POSITIVE_INFINITY;
+
+  constructor(limits: IngressLimits) {
+    this.#limits = limits;
+    this.#node = {
+      nowMs: 0,
+      appliedIndex: 0,
+      revision: 0,
+      appliedTerm: 0,
+      readable: false,
+      leadership: {
+        kind: "leadershipChanged",
+        role: "follower",
+        term: 0,
+        leaderId: null,
+        configuration: emptyConfiguration,
+        removed: false,
+      },
+      alarms: [],
+      health: [],
+      space: { kind: "spaceChanged", refusing: false, short: [] },
+    };
+    const parts = { limits, node: this.#node, out: this.#out, waits: this.#waits };
+    this.#founding = new Founding(parts);
+    this.#writes = new Proposals(parts);
+    this.#keepAlives = new KeepAlives(parts, this.#writes);
+    this.#reads = new ConfirmedReads(parts);
+    this.#redirects = new Redirects(parts);
+    this.#levelWaits = new LevelWaits(parts);
+    this.#settingsWaits = new SettingsWaits(parts, this.settings);
+    this.#startWaits = new StartWaits(parts);
+    const configurations = new ConfigurationBarriers(parts, this.#reads);
+    this.#configurations = configurations;
+    this.#inspections = new Inspections(parts, configurations);
+    const view = new LeaderView(parts, this.#inspections);
+    this.#membership = new Membership(parts, configurations, view);
+    this.#transfers = new Transfers(parts, {
+      reads: this.#reads,
+      configurations,
+      inspections: this.#inspections,
+      view,
+    });
+  }
+
+  /** As of the last turn. */
+  get node(): Readonly<NodeView> {
+    return this.#node;
+  }
+
+  /** Whether this node has read its term and revision from disk. */
+  get isStarted(): boolean {
+    return this.#startWaits.isStarted;
+  }
+
+  /** Whether this node has founded a cluster that it may still give up for an older one. */
+  get isFounding(): boolean {
+    return this.#founding.isAlone;
+  }
+
+  /** Requests that wait for an answer, and writes whose fate is open though nobody waits for them any more. */
+  get pending(): number {
+    return this.#waits.size;
+  }
+
+  /** Whether anything here may run out of time, or is to be tried again: then it needs ticks. */
+  get isWaiting(): boolean {
+    return this.#waits.size > 0 || this.#reads.isAsking;
+  }
+
+  /** Commands that raft has and that are not known to be applied or lost. */
+  get inFlight(): number {
+    return this.#writes.inFlight;
+  }
+
+  /** Whether something waits for the state to move on: then nothing is held back, and every batch is heard of. */
+  get awaitsState(): boolean {
+    return this.#writes.inFlight > 0 || this.#reads.awaitsState;
+  }
+
+  /** When another turn is due although nothing happens, on the clock of `Seen.nowMs`; 0 for never. */
+  get wakeAtMs(): number {
+    return this.#writes.wakeAtMs;
+  }
+
+  turn(inputs: readonly IngressInput[], seen: Seen): Effects {
+    const node = this.#node;
+    node.nowMs = seen.nowMs;
+    node.appliedIndex = Math.max(node.appliedIndex, seen.appliedIndex);
+    node.revision = Math.max(node.revision, seen.revision);
+    for (const input of inputs) this.#on(input);
+    this.#admitHeld(this.#founding.release());
+    this.#keepAlives.flush();
+    this.#writes.flush();
+    this.#reads.flush();
+    return this.#out.take();
+  }
+
+  #on(input: IngressInput): void {
+    switch (input.kind) {
+      case "request":
+        return this.#onRequest(input.ticket, input.request, input.deadlineMs);
+      case "raft":
+        for (const message of input.messages) this.#onRaft(message);
+        return;
+      case "store":
+        for (const message of input.messages) this.#onStore(message);
+        return;
+      case "cancelled":
+        return this.#waits.cancel(input.ticket);
+      case "viewOpened":
+        this.#node.readable = true;
+        this.#out.toStore.push({ kind: "generationEntered", generation: input.generation });
+        return;
+      case "stateMoved":
+      case "woken":
+        // `Seen` says it, and the end of the turn does what waited for it.
+        return;
+      case "tick":
+        return this.#onTick();
+      case "stop":
+        this.#stopDeadlineMs = input.deadlineMs;
+        return;
+      default:
+        unreachable(input);
+    }
+  }
+
+  #onRequest(ticket: Ticket, request: IngressRequest, askedDeadlineMs: number): void {
+    if (this.pending >= this.#limits.pendingRequestsMax) {
+      this.#out.refuse(ticket, "OVERLOADED", "too many requests wait at this node");
+      return;
+    }
+    const deadlineMs = Math.min(askedDeadlineMs, this.#stopDeadlineMs);
+    if (this.#founding.take(ticket, request, deadlineMs)) return;
+    if ("redirect" in request && request.redirect && this.#redirects.take(ticket, request, deadlineMs)) return;
+    if (this.#levelWaits.take(ticket, request, deadlineMs)) return;
+    this.#admit(ticket, request, deadlineMs);
+  }
+
+  #admitHeld(released: readonly HeldRequest[]): void {
+    for (const { ticket, request, askedDeadlineMs } of released) this.#admit(ticket, request, askedDeadlineMs);
+  }
+
+  #admit(ticket: Ticket, request: IngressRequest, deadlineMs: number): void {
+    switch (request.kind) {
+      case "write":
+        return this.#writes.onRequest(ticket, request, deadlineMs);
+      case "keepAlive":
+        return this.#keepAlives.onRequest(ticket, request.leaseId, deadlineMs);
+      case "read":
+        return this.#reads.onRequest(ticket, request.stale, request.minRevision, deadlineMs);
+      case "leaseRead":
+        return this.#reads.onLeaseRequest(ticket, request.minRevision, deadlineMs);
+      case "settings":
+        return this.#settingsWaits.onRequest(ticket, request, deadlineMs);
+      case "started":
+        return this.#startWaits.onRequest(ticket, deadlineMs);
+      case "changeMembers": {
+        const { change, reachMsMax } = request;
+        return this.#membership.onRequest(ticket, { change, deadlineMs, reachMsMax });
+      }
+      case "transfer":
+        return this.#transfers.onRequest(ticket, request.nodeId, deadlineMs);
+      case "members":
+        return this.#inspections.onRequest(ticket, deadlineMs);
+      default:
+        unreachable(request);
+    }
+  }
+
+  #onRaft(message: RaftToIngress): void {
+    switch (message.kind) {
+      case "proposalAccepted":
+        if (!this.#membership.onAccepted(message)) this.#writes.onAccepted(message);
+        return;
+      case "proposalRefused":
+        if (!this.#membership.onRefused(message)) this.#writes.onRefused(message);
+        return;
+      case "readGranted":
+        return this.#reads.onGranted(message);
+      case "readRefused":
+        return this.#reads.onRefused(message);
+      case "leadershipChanged":
+        return this.#onLeadershipChanged(message);
+      case "configurationShown":
+        return this.#configurations.onShown(message);
+      case "inspected":
+        this.#inspections.onInspected(message);
+        return this.#onMembersNews();
+      case "alarmsChanged":
+        this.#node.alarms = message.alarms;
+        return;
+      case "healthChanged":
+        this.#node.health = message.members;
+        return;
+      case "spaceChanged":
+        this.#node.space = message;
+        return;
+      default:
+        unreachable(message);
+    }
+  }
+
+  #onLeadershipChanged(message: LeadershipChanged): void {
+    this.#node.leadership = message;
+    this.#startWaits.onLeadershipChanged();
+    this.#writes.unblock();
+    this.#reads.unblock();
+    this.#onMembersNews();
+    this.#admitHeld(this.#redirects.onLeadershipChanged());
+    this.#admitHeld(this.#levelWaits.onLeadershipChanged());
+  }
+
+  #onMembersNews(): void {
+    this.#membership.onNews();
+    this.#transfers.onNews();
+  }
+
+  #onStore(message: StoreToIngress): void {
+    const node = this.#node;
+    switch (message.kind) {
+      case "generationReady":
+        this.#writes.onOvertaken(message.overtakenTerm);
+        this.#out.openView = { generation: message.generation, path: message.path };
+        return;
+      case "settingsChanged":
+        node.appliedIndex = Math.max(node.appliedIndex, message.appliedIndex);
+        this.settings.take(message);
+        return this.#settingsWaits.onSettingsChanged();
+      case "batchApplied":
+        node.appliedIndex = Math.max(node.appliedIndex, message.appliedIndex);
+        node.revision = Math.max(node.revision, message.revision);
+        for (const result of message.results) this.#writes.onResult(result);
+        if (message.appliedTerm > node.appliedTerm) {
+          node.appliedTerm = message.appliedTerm;
+          this.#writes.onTermApplied();
+        }
+        return;
+      default:
+        unreachable(message);
+    }
+  }
+
+  #onTick(): void {
+    this.#membership.onTick();
+    this.#transfers.onTick();
+    this.#inspections.onTick();
+    this.#writes.onTick();
+    this.#waits.onTick(this.#node.nowMs, this.#stopDeadlineMs);
+    this.#reads.onTick();
+  }
+}
+
+export function createIngress(limits: IngressLimits): Ingress {
+  return new Ingress(limits);
+}

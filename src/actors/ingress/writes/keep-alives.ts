@@ -1,0 +1,90 @@
+/**
+ * @module
+ * Keep-alives of leases: all that come in one turn go in one command.
+ */
+
+import { keepAliveLeasesMax } from "../../../kv/limits.ts";
+import type { Parts } from "../parts.ts";
+import type { Ticket } from "../ticket.ts";
+import type { Holder, Wait } from "../waits.ts";
+import type { PendingWrite } from "./batch.ts";
+import { lateness } from "./outcome.ts";
+import type { Proposals } from "./proposals.ts";
+
+interface PendingKeepAlive extends Wait {
+  readonly leaseId: number;
+  /** The command of all that came with it; null until it is made. */
+  write: PendingWrite | null;
+}
+
+const unmade = { batch: null, inDoubt: false, refused: false };
+
+export class KeepAlives implements Holder {
+  readonly #parts: Parts;
+  readonly #writes: Proposals;
+  /** Of this turn. */
+  #gathered: PendingKeepAlive[] = [];
+
+  constructor(parts: Parts, writes: Proposals) {
+    this.#parts = parts;
+    this.#writes = writes;
+  }
+
+  onRequest(ticket: Ticket, leaseId: number, deadlineMs: number): void {
+    const keepAlive = { ticket, deadlineMs, holder: this, leaseId, write: null };
+    this.#parts.waits.add(keepAlive);
+    this.#gathered.push(keepAlive);
+  }
+
+  /** Its command is of others, too. */
+  onCancelled(): void {}
+
+  /** Makes commands of what has come; to be called before the writes are flushed. */
+  flush(): void {
+    if (this.#gathered.length === 0) return;
+    const gathered = this.#gathered.filter(({ ticket }) => this.#parts.waits.has(ticket));
+    this.#gathered = [];
+    let leases = new Map<number, PendingKeepAlive[]>();
+    for (const keepAlive of gathered) {
+      const sharing = leases.get(keepAlive.leaseId);
+      if (sharing !== undefined) sharing.push(keepAlive);
+      else leases.set(keepAlive.leaseId, [keepAlive]);
+      if (leases.size < keepAliveLeasesMax) continue;
+      this.#submit(leases);
+      leases = new Map();
+    }
+    if (leases.size > 0) this.#submit(leases);
+  }
+
+  /** The command may wait as long as the most patient of them; each is told when its own time is over. */
+  #submit(leases: ReadonlyMap<number, readonly PendingKeepAlive[]>): void {
+    const { out, waits } = this.#parts;
+    const sharing = [...leases.values()].flat();
+    const deadlineMs = Math.max(...sharing.map((keepAlive) => keepAlive.deadlineMs));
+    const operation = { kind: "leaseKeepAlive", leaseIds: [...leases.keys()] } as const;
+    const write = this.#writes.onShared({ operation }, deadlineMs, (outcome, milestones) => {
+      const kept = outcome.kind === "applied" && outcome.result.kind === "leasesKept" ? outcome.result.leases : [];
+      const ttls = new Map(kept.map(({ leaseId, ttlMs }) => [leaseId, ttlMs]));
+      for (const { ticket, leaseId } of sharing) {
+        if (!waits.has(ticket)) continue;
+        if (outcome.kind !== "applied") {
+          out.answer(ticket, outcome, milestones);
+          continue;
+        }
+        const own = { leaseId, ttlMs: ttls.get(leaseId) ?? 0 };
+        const result = { kind: "leasesKept", leases: [own] } as const;
+        out.answer(ticket, { kind: "applied", revision: outcome.revision, result }, milestones);
+      }
+    });
+    for (const keepAlive of sharing) {
+      if ("code" in write) out.answer(keepAlive.ticket, write);
+      else keepAlive.write = write;
+    }
+  }
+
+  /** The command of all may wait on. It is not made yet when the time was over before this turn. */
+  onDeadline({ ticket, write }: PendingKeepAlive, stopping: boolean): void {
+    const { out, node } = this.#parts;
+    out.answer(ticket, lateness(write ?? unmade, node, stopping));
+  }
+}

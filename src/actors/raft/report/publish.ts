@@ -1,0 +1,38 @@
+/**
+ * @module
+ * Where this node's raft stands, for everybody to see.
+ */
+
+import { roleNumbers } from "../../protocol/role-number.ts";
+import type { Board } from "../../runtime/shared-counters.ts";
+import type { RaftActorState } from "../state.ts";
+
+export function showOnBoard(
+  { core, freshness, comparison, space }: RaftActorState,
+  board: Board,
+  peerQueueBytes: number,
+): void {
+  if (core === null) return;
+  const { log } = core;
+  if (board.get("term") !== core.currentTerm) board.add("termsSeen", 1);
+  if (core.role !== "leader" || board.get("role") === roleNumbers.leader) board.set("role", roleNumbers[core.role]);
+  else {
+    board.add("elections", 1);
+    board.set("role", roleNumbers.leader);
+  }
+  board.set("term", core.currentTerm);
+  board.set("leaderKnown", core.leaderId === null ? 0 : 1);
+  board.set("commitIndex", log.commitIndex);
+  board.set("lastLogIndex", log.lastIndex);
+  board.set("persistedIndex", log.persistedIndex);
+  board.set("emittedIndex", log.emittedIndex);
+  board.set("installingSnapshot", core.installing === null ? 0 : 1);
+  board.set("checkingRollback", (core.inquiry?.setBack ?? null) === null ? 0 : 1);
+  board.set("snapshotIndex", core.snapshot.lastIncludedIndex);
+  board.set("freshAtMs", Math.floor(freshness.freshAtMs));
+  board.set("peerQueueBytes", peerQueueBytes);
+  board.set("stateMismatches", comparison.alarms.length);
+  board.set("storageFull", space.shown.refusing ? 1 : 0);
+  // Last: by it others know that the cells above say something.
+  board.set("raftStarted", 1);
+}

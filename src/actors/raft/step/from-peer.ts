@@ -1,0 +1,47 @@
+/**
+ * @module
+ * What other nodes' raft actors ask beside the core's own messages.
+ */
+
+import { unreachable } from "../../../base/errors/assert.ts";
+import type { NodeId } from "../../../raft/types.ts";
+import type { ServiceMessage } from "../../transport/wire/service-message.ts";
+import type { RaftActorEffects } from "../input.ts";
+import { onMembersRequest, onMembersResponse } from "../revoked-peers.ts";
+import type { RaftActorState } from "../state.ts";
+import { onPeerMark } from "./comparison.ts";
+import { onApplyReport } from "./health.ts";
+import { onInspected, ownView } from "./inspection.ts";
+import { onSpaceNotice } from "./space.ts";
+
+export function onService(
+  state: RaftActorState,
+  from: NodeId,
+  message: ServiceMessage,
+  effects: RaftActorEffects,
+  nowMs: number,
+): void {
+  if (state.core === null) return;
+  switch (message.kind) {
+    case "inspectRequest": {
+      const progress = ownView(state, state.core, nowMs);
+      const { inspectId } = message;
+      effects.serviceToPeers.push({ to: from, message: { kind: "inspectResponse", inspectId, progress } });
+      return;
+    }
+    case "inspectResponse":
+      return onInspected(state, message, effects);
+    case "stateMark":
+      return onPeerMark(state, state.core, from, message, effects);
+    case "spaceNotice":
+      return onSpaceNotice(state, from, message, effects);
+    case "applyReport":
+      return onApplyReport(state, from, message);
+    case "membersRequest":
+      return onMembersRequest(state.core, from, effects);
+    case "membersResponse":
+      return onMembersResponse(state, message);
+    default:
+      unreachable(message);
+  }
+}

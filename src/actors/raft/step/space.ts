@@ -1,0 +1,124 @@
+/**
+ * @module
+ * Who in the cluster is short of disk space, and whether new data is refused for it.
+ *
+ * A leader refuses new data when its own disk is short, or those of so many voters that the others are no quorum. Every
+ * node then answers 507 by itself, before anything is proposed. What frees space goes on everywhere. The word travels in
+ * messages that may be lost: it is repeated, and what is not repeated is forgotten.
+ */
+
+import type { Room, ShortOfSpace } from "../../../raft/log/room.ts";
+import { quorumReached } from "../../../raft/members/quorum.ts";
+import type { RaftState } from "../../../raft/state.ts";
+import { statusOf } from "../../../raft/status.ts";
+import { step } from "../../../raft/step.ts";
+import type { NodeId } from "../../../raft/types.ts";
+import type { SpaceChanged } from "../../protocol/ingress-raft.ts";
+import type { SpaceNotice } from "../../transport/wire/space-notice.ts";
+import type { RaftActorEffects } from "../input.ts";
+import type { RaftActorState } from "../state.ts";
+
+const repeatTicks = 10;
+const forgetTicks = 3 * repeatTicks;
+
+export interface Space {
+  own: Room;
+  /** The last word of each other node, while it says anything. */
+  readonly heard: Map<NodeId, { readonly notice: SpaceNotice; ticksLeft: number }>;
+  /** What ingress was told last. */
+  shown: SpaceChanged;
+  /** To whom this node has said who is short, and how long ago; null while nobody is. */
+  said: string | null;
+  ticksSinceSaid: number;
+}
+
+export function createSpace(): Space {
+  const shown: SpaceChanged = { kind: "spaceChanged", refusing: false, short: [] };
+  return { own: "ample", heard: new Map(), shown, said: null, ticksSinceSaid: 0 };
+}
+
+export function onOwnRoom(state: RaftActorState, room: Room, effects: RaftActorEffects): void {
+  state.space.own = room;
+  refreshSpace(state, effects);
+}
+
+export function onSpaceNotice(
+  state: RaftActorState,
+  from: NodeId,
+  notice: SpaceNotice,
+  effects: RaftActorEffects,
+): void {
+  const { heard } = state.space;
+  if (notice.short.length === 0) heard.delete(from);
+  else if (Object.hasOwn(state.core?.configuration.members ?? {}, from)) {
+    heard.set(from, { notice, ticksLeft: forgetTicks });
+  }
+  refreshSpace(state, effects);
+}
+
+export function tickSpace(state: RaftActorState, effects: RaftActorEffects): void {
+  const { space } = state;
+  const isAnyShort = space.own !== "ample" || space.heard.size > 0 || space.said !== null;
+  if (!isAnyShort) return;
+  space.ticksSinceSaid += 1;
+  for (const [id, word] of space.heard) {
+    word.ticksLeft -= 1;
+    if (word.ticksLeft === 0) space.heard.delete(id);
+  }
+  refreshSpace(state, effects);
+}
+
+/** Tells core, ingress and peers what is new to them. */
+function refreshSpace(state: RaftActorState, effects: RaftActorEffects): void {
+  const { core, space } = state;
+  if (core === null) return;
+  if (core.room !== space.own) step(core, { kind: "room", room: space.own });
+  const { refusing, short } = judge(state, core);
+  if (refusing !== space.shown.refusing || !isSame(short, space.shown.short)) {
+    space.shown = { kind: "spaceChanged", refusing, short };
+    effects.toIngress.push(space.shown);
+  }
+  tellPeers(state, core, effects);
+}
+
+function judge({ space, config }: RaftActorState, core: RaftState): Pick<SpaceChanged, "refusing" | "short"> {
+  const { role, leaderId, configuration } = statusOf(core);
+  const id = config.identity.nodeId;
+  const ownShort: ShortOfSpace[] = space.own === "ample" ? [] : [{ id, room: space.own }];
+  if (role !== "leader") {
+    const told = leaderId === null ? undefined : space.heard.get(leaderId)?.notice;
+    const others = (told?.short ?? []).filter((member) => member.id !== id);
+    return { refusing: told?.refusing ?? false, short: inOrder([...ownShort, ...others]) };
+  }
+  const others = [...space.heard].flatMap(([from, { notice }]) => notice.short.filter((member) => member.id === from));
+  const short = inOrder([...ownShort, ...others].filter((member) => Object.hasOwn(configuration.members, member.id)));
+  const hasRoom = (voter: NodeId): number => (short.some((member) => member.id === voter) ? 0 : 1);
+  return { refusing: space.own !== "ample" || quorumReached(configuration, hasRoom) === 0, short };
+}
+
+/** A leader tells every member what it makes of all; any other node tells its leader of itself. */
+function tellPeers({ space, config }: RaftActorState, core: RaftState, effects: RaftActorEffects): void {
+  const { role, leaderId, term, configuration } = statusOf(core);
+  const id = config.identity.nodeId;
+  const leads = role === "leader";
+  const short = leads ? space.shown.short : space.shown.short.filter((member) => member.id === id);
+  // Who says nothing is taken to have room: beside a want of it, only its end is told.
+  if (leaderId === null || (short.length === 0 && space.said === null)) return;
+  const to = leads ? Object.keys(configuration.members).filter((member) => member !== id) : [leaderId];
+  const notice: SpaceNotice = { kind: "spaceNotice", refusing: leads && space.shown.refusing, short };
+  const saying = JSON.stringify([term, to, notice]);
+  if (saying === space.said && space.ticksSinceSaid < repeatTicks) return;
+  space.said = short.length === 0 ? null : saying;
+  space.ticksSinceSaid = 0;
+  for (const peer of to) effects.serviceToPeers.push({ to: peer, message: notice });
+}
+
+function inOrder(short: readonly ShortOfSpace[]): readonly ShortOfSpace[] {
+  return [...short].sort((a, b) => (a.id < b.id ? -1 : 1));
+}
+
+function isSame(one: readonly ShortOfSpace[], other: readonly ShortOfSpace[]): boolean {
+  return (
+    one.length === other.length && one.every(({ id, room }, at) => other[at]?.id === id && other[at]?.room === room)
+  );
+}

@@ -1,0 +1,150 @@
+/**
+ * @module
+ * One turn of the raft actor. It takes all inputs of one round of the event loop: peers first, then proposals, a tick last.
+ * Then it sends one append, one batch of messages per peer, and one frame per edge.
+ */
+
+import { unreachable } from "../../../base/errors/assert.ts";
+import { collect } from "../../../raft/collect.ts";
+import { speaksFor } from "../../../raft/members/incarnation.ts";
+import { hasDeferred } from "../../../raft/replication/thrift.ts";
+import { step } from "../../../raft/step.ts";
+import { type FromPeer, noEffects, type RaftActorEffects, type RaftActorInput, type Seen } from "../input.ts";
+import { isBarred, onBarredMessage } from "../revoked-peers.ts";
+import type { RaftActorState } from "../state.ts";
+import { applyEffects } from "./apply-effects.ts";
+import { onIngress } from "./from-ingress.ts";
+import { onAllowanceSeen, onLog } from "./from-log.ts";
+import { onService } from "./from-peer.ts";
+import { onAppliedSeen, onStore } from "./from-store.ts";
+import { handOver } from "./hand-over.ts";
+import { reportToLeader } from "./health.ts";
+import { noteLeader } from "./known-incarnation.ts";
+import { confirmFreshness, onTick } from "./on-tick.ts";
+import { confirmConfiguration, showStatus } from "./show-status.ts";
+import { bootWhenOpened } from "./start-core.ts";
+
+/**
+ * Steps through the inputs and gives all that is to be done.
+ *
+ * At most one tick counts however many are among the inputs: after a pause, what waits in the sockets comes
+ * before time does. `nowMs` is read when all inputs have come: a lease is judged by a moment that no read precedes.
+ */
+export function turn(
+  state: RaftActorState,
+  inputs: readonly RaftActorInput[],
+  { nowMs, appliedIndex, applySteps, stateAwaited, leases, logAllowanceBytes }: Seen,
+): RaftActorEffects {
+  const effects = noEffects();
+  onAppliedSeen(state, appliedIndex);
+  if (state.core !== null && applySteps !== state.applySteps) step(state.core, { kind: "applying" });
+  state.applySteps = applySteps;
+  onAllowanceSeen(state, logAllowanceBytes, effects);
+  let ticked = false;
+  let isDeferralOver = false;
+  if (state.core !== null && state.config.options.voteHoldMs > 0) step(state.core, { kind: "clock", nowMs });
+  for (const input of inputs) {
+    if (input.kind === "tick") ticked = true;
+    else if (input.kind === "deferralOver") isDeferralOver = true;
+    else if (input.kind !== "fromIngress") onInput(state, input, effects, nowMs);
+  }
+  for (const input of inputs) if (input.kind === "fromIngress") onIngress(state, input.message, effects, nowMs);
+  const isHeard = inputs.some(isHeartbeat);
+  if (ticked) onTick(state, effects, { nowMs, leases, isHeard });
+  else if (isHeard) confirmFreshness(state, nowMs, isHeard);
+  if (state.core !== null) {
+    if (isHeard) reportToLeader(state, state.core, effects);
+    // A tick hands everything on: whatever a commit that does not come has left behind waits no longer than that.
+    const options = { patient: !stateAwaited && !ticked, thrifty: !isDeferralOver && !ticked };
+    applyEffects(state, collect(state.core, options), effects);
+    effects.beginsDeferral = !state.isDeferring && hasDeferred(state.core);
+    state.isDeferring = effects.beginsDeferral || (state.isDeferring && !isDeferralOver);
+    showStatus(state, state.core, effects);
+    confirmConfiguration(state, state.core, effects);
+  }
+  if (ticked || effects.toIngress.length > 0) tellAccepted(state, effects);
+  return effects;
+}
+
+/**
+ * What was accepted is mostly applied a moment later, and its results say so, too. A message of its own would wake ingress
+ * once more for each batch. So it goes with the next one, before what that says, or at a tick.
+ */
+function tellAccepted(state: RaftActorState, effects: RaftActorEffects): void {
+  if (state.accepted.length === 0) return;
+  effects.toIngress.unshift(...state.accepted);
+  state.accepted = [];
+}
+
+function isHeartbeat(input: RaftActorInput): boolean {
+  return input.kind === "fromPeer" && input.message.kind === "heartbeatRequest";
+}
+
+function onInput(
+  state: RaftActorState,
+  input: Exclude<RaftActorInput, { kind: "tick" | "deferralOver" | "fromIngress" }>,
+  effects: RaftActorEffects,
+  nowMs: number,
+): void {
+  switch (input.kind) {
+    case "fromLog":
+      return onLog(state, input.message, effects);
+    case "fromStore":
+      return onStore(state, input.message, effects);
+    case "serviceFromPeer":
+      if (!acceptsService(state, input)) return;
+      return onService(state, input.from, input.message, effects, nowMs);
+    case "fromPeer":
+      if (isBarred(state, input.message.from)) return onBarredMessage(state, input.message, effects, nowMs);
+      return onPeer(state, input, nowMs);
+    case "peerUnreachable":
+    case "peerDisconnected":
+      if (state.core !== null) step(state.core, input);
+      return;
+    case "snapshotSent":
+      return onSnapshotSent(state, input);
+    case "addressed":
+      state.advertised = input.advertised;
+      return bootWhenOpened(state, effects);
+    case "stallChanged":
+      state.health.isStalled = input.isStalled;
+      return;
+    case "handOver":
+      if (state.core !== null) handOver(state.core);
+      return;
+    default:
+      unreachable(input);
+  }
+}
+
+function acceptsService(
+  state: RaftActorState,
+  { from, incarnation, message }: Extract<RaftActorInput, { kind: "serviceFromPeer" }>,
+): boolean {
+  if (state.core === null || isBarred(state, from)) return false;
+  // These two are for a node whose configuration is old, and so are the incarnations in it.
+  if (message.kind === "membersRequest" || message.kind === "membersResponse") return true;
+  return speaksFor(state.core, from, incarnation);
+}
+
+function onPeer(state: RaftActorState, input: FromPeer, nowMs: number): void {
+  const { core, heardAtMs, packed } = state;
+  if (core === null) return;
+  const { message, entries, incarnation, levelMax } = input;
+  const { from } = message;
+  // Of members only, so that it stays small.
+  if (Object.hasOwn(core.configuration.members, from) && speaksFor(core, from, incarnation)) heardAtMs.set(from, nowMs);
+  if (message.kind === "appendEntriesRequest" && entries !== undefined) packed.adopt(message.entries, entries);
+  step(core, { kind: "receive", message, incarnation, levelMax });
+  noteLeader(state, input);
+}
+
+/** Only the newest transfer to a peer says how it fares: one that was replaced ends as well, and later. */
+function onSnapshotSent(
+  state: RaftActorState,
+  { to, transfer, delivered }: Extract<RaftActorInput, { kind: "snapshotSent" }>,
+): void {
+  if (state.core === null || state.transfers.get(to) !== transfer) return;
+  state.transfers.delete(to);
+  step(state.core, { kind: "snapshotSent", to, delivered });
+}

@@ -1,0 +1,61 @@
+/**
+ * @module
+ * One edge of the data plane, as one of its two actors holds it: a MessagePort that carries CBOR frames, each
+ * an array of messages, in order.
+ */
+
+import type { MessagePort } from "node:worker_threads";
+import { decodePosted, encodePosted, type Posted } from "../../base/cbor/codec.ts";
+import type { Board, BoardCell } from "./shared-counters.ts";
+
+/** How messages stand in a frame. Both ends of an edge have to agree on those that it carries. */
+export interface MessageForms {
+  readonly pack: (message: unknown) => unknown;
+  readonly unpack: (packed: unknown) => unknown;
+}
+
+export interface EdgeEnds {
+  /** The names of the two actors. */
+  readonly own: string;
+  readonly peer: string;
+}
+
+export const plainForms: MessageForms = { pack: (message) => message, unpack: (packed) => packed };
+
+export class Edge<Received, Sent> {
+  readonly #port: MessagePort;
+  readonly #board: Board;
+  readonly #sent: BoardCell;
+  readonly #received: BoardCell;
+  readonly #forms: MessageForms;
+
+  constructor(port: MessagePort, board: Board, { own, peer }: EdgeEnds, forms: MessageForms = plainForms) {
+    this.#forms = forms;
+    this.#port = port;
+    this.#board = board;
+    this.#sent = `${own}>${peer}:sent` as BoardCell;
+    this.#received = `${peer}>${own}:received` as BoardCell;
+  }
+
+  /** Sends one frame; nothing when there is nothing to say. */
+  send(messages: readonly Sent[]): void {
+    if (messages.length === 0) return;
+    const frame = encodePosted(messages.map(this.#forms.pack));
+    this.#board.add(this.#sent, 1);
+    if (typeof frame === "string") this.#port.postMessage(frame);
+    else this.#port.postMessage(frame, [frame.buffer]);
+  }
+
+  /** Hears frames from now on. Byte strings in the messages are views of their frame. */
+  onMessages(listener: (messages: readonly Received[], frameBytes: number) => void): void {
+    this.#port.on("message", (frame: Posted) => {
+      this.#board.add(this.#received, 1);
+      const packed = decodePosted(frame) as readonly unknown[];
+      listener(packed.map(this.#forms.unpack) as readonly Received[], frame.length);
+    });
+  }
+
+  close(): void {
+    this.#port.close();
+  }
+}

@@ -1,0 +1,300 @@
+/**
+ * @module
+ * The outside of the actors' threads: starts the four of one node, stops them in order, and names the one
+ * that ended when it should not have.
+ */
+
+import { MessageChannel, type MessagePort, Worker } from "node:worker_threads";
+import type { Remote } from "comlink";
+import { TerminationLatch } from "../../base/async/termination-latch.ts";
+import type { Credentials } from "../../base/tls/credentials.ts";
+import type { TlsPort } from "../../base/tls/mode.ts";
+import { Edge } from "./channel.ts";
+import { exposeOn, wrapPort } from "./comlink-port.ts";
+import {
+  type ActorName,
+  type AdvertisedAddresses,
+  actorEdges,
+  actorNames,
+  type LinkCuts,
+  type LogFields,
+  type PeerPlace,
+} from "./context.ts";
+import { threadFlags } from "./exec-argv.ts";
+import { Board, createBoardMemory } from "./shared-counters.ts";
+import { enrolThread, terminateThread } from "./terminate.ts";
+import {
+  type Failure,
+  failureOf,
+  isThreadFailed,
+  type SupervisorControl,
+  type ThreadControl,
+  type ThreadData,
+  whileAlive,
+} from "./thread.ts";
+
+/** What main does for its actors. */
+export interface CrewHandlers {
+  keep(realPath: string): Promise<void>;
+  release(realPath: string): Promise<void>;
+  listening(actor: ActorName, port: number): void;
+  log(level: "debug" | "info" | "warn" | "error", actor: ActorName, message: string, fields: LogFields): void;
+}
+
+export interface CrewOptions {
+  /** The compiled entry of each actor, and what it is started with. */
+  readonly actors: Readonly<Record<ActorName, { readonly entry: URL; readonly config: unknown }>>;
+  readonly handlers: CrewHandlers;
+}
+
+/** An actor ended although nobody had stopped it. */
+export class ActorEndedError extends Error {
+  readonly actor: ActorName;
+  readonly failure: Failure;
+
+  constructor(actor: ActorName, failure: Failure) {
+    super(`the ${actor} actor ended: ${failure.message}`);
+    this.name = "ActorEndedError";
+    this.actor = actor;
+    this.failure = failure;
+  }
+}
+
+interface Actor {
+  readonly worker: Worker;
+  readonly control: Remote<ThreadControl>;
+  readonly exited: Promise<void>;
+  /** Resolves when the actor's start has; main's own ports close with it. */
+  readonly started: Promise<void>;
+  readonly hasStarted: () => boolean;
+  readonly ports: readonly MessagePort[];
+}
+
+/** For a thread that is still starting to end by itself. */
+const exitGraceMs = 1_000;
+
+/** The threads of one node. */
+export class Crew {
+  readonly boardMemory: SharedArrayBuffer = createBoardMemory();
+  /** Resolves with the first actor that ended by itself; never when the crew is stopped in order. */
+  readonly firstEnd: Promise<ActorEndedError>;
+  readonly #actors = new Map<ActorName, Actor>();
+  #stopping = false;
+  #keepsProcess = true;
+  /** Calls to threads that are awaited. */
+  #calls = 0;
+  #onEnd: (end: ActorEndedError) => void = () => undefined;
+  /** Main's end of its edge to ingress. */
+  readonly #ingressPort: MessagePort;
+
+  constructor(options: CrewOptions) {
+    this.firstEnd = new Promise((resolve) => {
+      this.#onEnd = resolve;
+    });
+    const edges = openEdges();
+    const { port1, port2 } = new MessageChannel();
+    this.#ingressPort = port1;
+    Object.assign(edges.get("ingress") ?? {}, { main: port2 });
+    try {
+      for (const name of actorNames) this.#actors.set(name, this.#start(name, options, edges.get(name) ?? {}));
+    } catch (cause) {
+      // A thread that could not even be made: the others must not be left running.
+      void this.terminate();
+      throw cause;
+    }
+  }
+
+  /** The threads keep the process alive until this is called. From then on they do so only while they are asked or end. */
+  letProcessEnd(): void {
+    this.#keepsProcess = false;
+    this.#refer();
+  }
+
+  /** Hears ingress on the data plane, and answers it; called once. It does not keep the process alive. */
+  edgeToIngress<Received, Sent>(onMessages: (messages: readonly Received[]) => void): Edge<Received, Sent> {
+    const edge = new Edge<Received, Sent>(this.#ingressPort, new Board(this.boardMemory), {
+      own: "main",
+      peer: "ingress",
+    });
+    edge.onMessages(onMessages);
+    this.#ingressPort.unref();
+    return edge;
+  }
+
+  /** Resolves when all four have started; rejects with the first that could not. */
+  async started(): Promise<void> {
+    const ended = this.firstEnd.then((end) => Promise.reject(end));
+    await Promise.race([Promise.all([...this.#actors.values()].map((actor) => actor.started)), ended]);
+  }
+
+  /** Stops in the order given, each before the next; one that ends instead counts as stopped. */
+  async stop(order: readonly ActorName[], graceMs: number): Promise<void> {
+    this.#beginToEnd();
+    for (const name of order) {
+      const { worker, control } = this.#actor(name);
+      await Promise.race([whileAlive(worker, control.stop()).catch(() => undefined), timeout(graceMs)]);
+    }
+    await this.terminate();
+  }
+
+  /** Ends all threads now, whatever they do. */
+  async terminate(): Promise<void> {
+    this.#beginToEnd();
+    const actors = [...this.#actors.values()];
+    await Promise.all(actors.map(terminateActor));
+    await Promise.all(actors.map((actor) => actor.exited));
+    for (const actor of actors) for (const port of actor.ports) port.close();
+    this.#ingressPort.close();
+  }
+
+  /** Ends one thread as if it had crashed. */
+  crash(name: ActorName): void {
+    void terminateThread(this.#actor(name).worker);
+  }
+
+  /** Blocks one thread solid. */
+  async stall(name: ActorName, milliseconds: number): Promise<void> {
+    await this.#ask(name, (control) => control.stall(milliseconds));
+  }
+
+  /** In force when it resolves. */
+  async setCuts(cuts: LinkCuts): Promise<void> {
+    await this.#ask("raft", (control) => control.setCuts(cuts));
+  }
+
+  async setAddresses(advertised: AdvertisedAddresses): Promise<void> {
+    for (const name of ["ingress", "raft"] as const) {
+      await this.#ask(name, (control) => control.setAddresses(advertised));
+    }
+  }
+
+  /** Replaced files: new connections are made with these. */
+  async setCredentials(port: TlsPort, credentials: Credentials): Promise<void> {
+    for (const name of port === "http" ? (["ingress"] as const) : (["raft", "ingress"] as const)) {
+      await this.#ask(name, (control) => control.setCredentials(port, credentials));
+    }
+  }
+
+  async expectPeers(places: readonly PeerPlace[]): Promise<void> {
+    await this.#ask("raft", (control) => control.expectPeers(places));
+  }
+
+  /** Rejects when the thread ends before it answers. */
+  async #ask(name: ActorName, call: (control: Remote<ThreadControl>) => Promise<void>): Promise<void> {
+    const { worker, control } = this.#actor(name);
+    this.#calls += 1;
+    this.#refer();
+    try {
+      await whileAlive(worker, call(control));
+    } finally {
+      this.#calls -= 1;
+      this.#refer();
+    }
+  }
+
+  /** The process waits until all threads have ended in order. */
+  #beginToEnd(): void {
+    this.#stopping = true;
+    this.#keepsProcess = true;
+    this.#refer();
+  }
+
+  #refer(): void {
+    const keep = this.#keepsProcess || this.#calls > 0;
+    for (const { worker } of this.#actors.values()) {
+      if (keep) worker.ref();
+      else worker.unref();
+    }
+  }
+
+  #actor(name: ActorName): Actor {
+    const actor = this.#actors.get(name);
+    if (actor === undefined) throw new RangeError(`there is no actor ${name}`);
+    return actor;
+  }
+
+  #start(name: ActorName, options: CrewOptions, edges: Readonly<Record<string, MessagePort>>): Actor {
+    const control = new MessageChannel();
+    const supervisor = new MessageChannel();
+    const { entry, config } = options.actors[name];
+    const latch = new TerminationLatch();
+    const data: ThreadData = {
+      name,
+      config,
+      board: this.boardMemory,
+      latch: latch.memory,
+      edges,
+      control: control.port2,
+      supervisor: supervisor.port2,
+    };
+    const worker = new Worker(entry, {
+      name: `balsa-${name}`,
+      execArgv: threadFlags(process.execArgv),
+      workerData: data,
+      transferList: [...Object.values(edges), control.port2, supervisor.port2],
+    });
+    enrolThread(worker, latch);
+    const started = new Promise<void>((resolve) => {
+      exposeOn<SupervisorControl>(supervisor.port1, supervisorFor(name, options.handlers, resolve));
+    });
+    let hasStarted = false;
+    void started.then(() => {
+      hasStarted = true;
+    });
+    let failure: Failure | undefined;
+    worker.on("message", (message: unknown) => {
+      if (isThreadFailed(message)) failure = message.failure;
+    });
+    worker.on("error", (error) => {
+      failure ??= failureOf(error);
+    });
+    const exited = new Promise<void>((resolve) => {
+      worker.on("exit", (exitCode) => {
+        resolve();
+        const unknown = { name: "Error", message: `its thread exited with code ${exitCode}`, stack: "" };
+        if (!this.#stopping) this.#onEnd(new ActorEndedError(name, failure ?? unknown));
+      });
+    });
+    const remote = wrapPort<ThreadControl>(control.port1);
+    const ports = [control.port1, supervisor.port1];
+    // The thread alone decides whether the process lives on.
+    for (const port of ports) port.unref();
+    return { worker, control: remote, exited, started, hasStarted: () => hasStarted, ports };
+  }
+}
+
+/**
+ * Node.js 20 may abort the whole process if a thread is terminated within a call of `fs/promises` (`req_wrap_async != nullptr`
+ * in node_file.cc). A start makes many such calls. So a thread that is starting is first asked to exit between two tasks.
+ */
+async function terminateActor({ worker, control, exited, hasStarted }: Actor): Promise<void> {
+  if (!hasStarted()) await Promise.race([control.exit().catch(() => undefined), exited, timeout(exitGraceMs)]);
+  await terminateThread(worker);
+}
+
+/** A channel an edge; each end under the actor that holds it, by the name of the other. */
+function openEdges(): Map<ActorName, Record<string, MessagePort>> {
+  const ends = new Map<ActorName, Record<string, MessagePort>>(actorNames.map((name) => [name, {}]));
+  for (const [one, other] of actorEdges) {
+    const channel = new MessageChannel();
+    Object.assign(ends.get(one) ?? {}, { [other]: channel.port1 });
+    Object.assign(ends.get(other) ?? {}, { [one]: channel.port2 });
+  }
+  return ends;
+}
+
+function supervisorFor(name: ActorName, handlers: CrewHandlers, started: () => void): SupervisorControl {
+  return {
+    started,
+    keep: (realPath) => handlers.keep(realPath),
+    release: (realPath) => handlers.release(realPath),
+    listening: (port) => handlers.listening(name, port),
+    log: (level, message, fields) => handlers.log(level, name, message, fields),
+  };
+}
+
+function timeout(milliseconds: number): Promise<void> {
+  return new Promise((resolve) => {
+    setTimeout(resolve, milliseconds).unref();
+  });
+}

@@ -1,0 +1,85 @@
+/**
+ * @module
+ * A connection to a peer's address, with TLS or without, before anything is said on it.
+ */
+
+import { connect, type Socket } from "node:net";
+import type { TLSSocket } from "node:tls";
+import type { Address } from "../../base/address/address.ts";
+import { handshakeFaultOf } from "../../base/tls/fault.ts";
+import type { LinkLimits } from "./wire/limits.ts";
+
+export type Opened =
+  /** `secure`: the same socket, when it has TLS. Errors of it are heard. */
+  | { readonly kind: "open"; readonly socket: Socket; readonly secure: TLSSocket | null }
+  | { readonly kind: "failed"; readonly reason: string }
+  /** The other end took the connection, and said nothing in TLS. */
+  | { readonly kind: "notTls"; readonly reason: string; readonly isPlain: boolean };
+
+/** Kernel keepalive, for paths that forget idle connections. */
+const keepAliveDelayMs = 10_000;
+
+/** What OpenSSL says of bytes that are no TLS record. */
+const noRecordCode = "ERR_SSL_WRONG_VERSION_NUMBER";
+
+/**
+ * `begin` makes TLS of the connection; null leaves it plain. Always settles, within the time limits of both steps; a socket
+ * that is not given away is destroyed. Aborting settles it as failed.
+ */
+export function openConnection(
+  address: Address,
+  begin: ((socket: Socket) => TLSSocket) | null,
+  limits: LinkLimits,
+  signal: AbortSignal,
+): Promise<Opened> {
+  return new Promise((resolve) => {
+    const raw = connect({
+      host: address.host,
+      port: address.port,
+      noDelay: true,
+      keepAlive: true,
+      keepAliveInitialDelay: keepAliveDelayMs,
+    });
+    let last = { message: "it closed the connection without an answer", code: "" };
+    let timer = setTimeout(() => fail("no connection in time"), limits.connectTimeoutMs);
+
+    const settle = (opened: Opened): void => {
+      clearTimeout(timer);
+      signal.removeEventListener("abort", onAbort);
+      // The error listeners stay: a socket that is being destroyed may still report one.
+      if (opened.kind !== "open") raw.destroy();
+      resolve(opened);
+    };
+    const fail = (reason: string): void => settle({ kind: "failed", reason });
+    const onAbort = (): void => fail("given up");
+    const onError = (error: NodeJS.ErrnoException): void => {
+      last = { message: handshakeFaultOf(error), code: error.code ?? "" };
+    };
+    const onClose = (): void => fail(last.message);
+    const secure = (start: (socket: Socket) => TLSSocket): void => {
+      clearTimeout(timer);
+      timer = setTimeout(() => fail("no TLS handshake in time"), limits.helloTimeoutMs);
+      const socket = start(raw);
+      const onEnd = (): void => {
+        // Any other code of OpenSSL's is about TLS that the other end has spoken.
+        const isTls = last.code.startsWith("ERR_SSL_") && last.code !== noRecordCode;
+        if (isTls) fail(`the TLS handshake failed: ${last.message}`);
+        else settle({ kind: "notTls", reason: last.message, isPlain: last.code === noRecordCode });
+      };
+      socket.on("error", onError).once("close", onEnd);
+      socket.once("secureConnect", () => {
+        socket.off("close", onEnd);
+        settle({ kind: "open", socket, secure: socket });
+      });
+    };
+
+    raw.on("error", onError).once("close", onClose);
+    raw.once("connect", () => {
+      raw.off("close", onClose);
+      if (begin === null) settle({ kind: "open", socket: raw, secure: null });
+      else secure(begin);
+    });
+    signal.addEventListener("abort", onAbort);
+    if (signal.aborted) onAbort();
+  });
+}

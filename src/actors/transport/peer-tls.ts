@@ -1,0 +1,107 @@
+/**
+ * @module
+ * Mutual TLS between nodes: which connections are encrypted, and whether the certificate at the other end belongs to the
+ * node that speaks there.
+ */
+
+import { constants } from "node:crypto";
+import type { Socket } from "node:net";
+import { connect, createSecureContext, type SecureContext, TLSSocket, type TlsOptions } from "node:tls";
+import type { Credentials } from "../../base/tls/credentials.ts";
+import { certificateFaultOf, handshakeFaultOf } from "../../base/tls/fault.ts";
+import type { PortTls, TlsMode } from "../../base/tls/mode.ts";
+import { certificateOf, memberIdOf, nodeUriOf } from "../../base/tls/node-identity.ts";
+import { SecureServer } from "../../base/tls/secure-server.ts";
+import type { NodeId } from "../../raft/types.ts";
+import type { QuietLog } from "./quiet-log.ts";
+import type { Refusal } from "./wire/handshake.ts";
+
+/** How a connection is begun. */
+export type Way = "tls" | "plain";
+
+const waysOf: Readonly<Record<TlsMode, readonly Way[]>> = {
+  off: ["plain"],
+  both: ["tls", "plain"],
+  required: ["tls"],
+};
+
+/** For log lines: a cluster is ready for `required` when all of its connections have TLS. */
+export function wayOf(socket: Socket): string {
+  return socket instanceof TLSSocket ? " over TLS" : "";
+}
+
+const namesShownMax = 200;
+
+export class PeerTls {
+  readonly mode: TlsMode;
+  /** Of the members, by id: a certificate without a node's URI belongs to the member at the host that it names. */
+  readonly #hosts: () => Iterable<readonly [NodeId, string]>;
+  readonly #server: SecureServer | null;
+  #context: SecureContext | null;
+
+  constructor(tls: PortTls, hosts: () => Iterable<readonly [NodeId, string]>, log: QuietLog) {
+    this.mode = tls.mode;
+    this.#hosts = hosts;
+    const options = tls.mode === "off" ? null : optionsOf(tls.credentials);
+    this.#context = options === null ? null : createSecureContext(options);
+    const onFailed = (error: Error, address: string): void => {
+      const message = `a TLS handshake with ${address} failed: ${handshakeFaultOf(error)}`;
+      log.say("info", `handshake ${address}`, message, { address });
+    };
+    this.#server = options === null ? null : new SecureServer(options, onFailed);
+  }
+
+  /** Ways to dial a peer, the next only when the peer does not speak the one before. */
+  get ways(): readonly Way[] {
+    return waysOf[this.mode];
+  }
+
+  /** For the connections from now on. Those that stand go on. */
+  setCredentials(credentials: Credentials): void {
+    if (this.#server === null) return;
+    const options = optionsOf(credentials);
+    this.#context = createSecureContext(options);
+    this.#server.setOptions(options);
+  }
+
+  /** The accepting side; see `SecureServer.accept`. */
+  accept(socket: Socket, take: (socket: TLSSocket) => void): void {
+    this.#server?.accept(socket, take);
+  }
+
+  /** The dialling side, on a connection that stands. Whose certificate the other end has is for `refusalOf` to judge. */
+  begin(socket: Socket): TLSSocket {
+    if (this.#context === null) throw new Error("this node has no certificate to dial with");
+    const secureContext = this.#context;
+    return connect({ socket, secureContext, rejectUnauthorized: false, checkServerIdentity: () => undefined });
+  }
+
+  /** Why the certificate at the other end is not that of `nodeId`; undefined when it is. */
+  refusalOf(nodeId: NodeId, socket: TLSSocket): Refusal | undefined {
+    const fault = certificateFaultOf(socket);
+    if (fault !== undefined) return { code: "wrongCertificate", detail: `the certificate of ${nodeId} ${fault}` };
+    const certificate = certificateOf(socket);
+    if (certificate === undefined) return { code: "wrongCertificate", detail: `${nodeId} shows no certificate` };
+    const holder = memberIdOf(certificate, this.#hosts());
+    if (holder === nodeId) return undefined;
+    const names = (certificate.subjectaltname ?? "none").slice(0, namesShownMax);
+    const whose = holder === undefined ? "a certificate that names no single member" : `the certificate of ${holder}`;
+    const detail = `${nodeId} has ${whose}: it needs the name ${nodeUriOf(nodeId)}, and its names are ${names}`;
+    return { code: "wrongCertificate", detail };
+  }
+}
+
+/** No session is resumed: each connection shows a certificate that is valid now. */
+function optionsOf({ cert, key, ca = "" }: Credentials): TlsOptions {
+  return {
+    cert,
+    key,
+    ca: ca === "" ? [] : ca,
+    allowPartialTrustChain: true,
+    minVersion: "TLSv1.2",
+    secureOptions: constants.SSL_OP_NO_RENEGOTIATION | constants.SSL_OP_NO_TICKET,
+    // `refusalOf` judges, and both ends hear why.
+    requestCert: true,
+    rejectUnauthorized: false,
+  };
+}

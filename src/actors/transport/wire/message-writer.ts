@@ -1,0 +1,132 @@
+/**
+ * @module
+ * Core messages in their wire form: positional lists `[kind, from, to, term, …]`, which decode in a quarter of
+ * the time that maps take.
+ */
+
+import type { CampaignMessage, ForwardedProposal, Message, ProposalRefusal } from "../../../raft/message.ts";
+import { snapshotToWire } from "../../../storage/format/configuration.ts";
+import { encodeEntries } from "../../../storage/format/entries.ts";
+import { witnessToWire } from "./witness-message.ts";
+
+/** First items of the wire form. A number is never given a second meaning. */
+export const messageKinds = {
+  appendEntriesRequest: 0,
+  appendEntriesMatched: 1,
+  appendEntriesRejected: 2,
+  heartbeatRequest: 3,
+  heartbeatResponse: 4,
+  preVoteRequest: 5,
+  preVoteResponse: 6,
+  requestVoteRequest: 7,
+  requestVoteResponse: 8,
+  timeoutNowRequest: 9,
+  transferRequest: 10,
+  installSnapshotRequest: 11,
+  forwardedProposal: 12,
+  forwardedProposalRefused: 13,
+  readIndexRequest: 14,
+  readIndexResponse: 15,
+  removalNotice: 16,
+  leaseReadRequest: 17,
+  witnessRequest: 18,
+  witnessResponse: 19,
+  witnessNotice: 20,
+} as const;
+
+/** What a forwarded proposal holds. */
+export const proposalKinds = { commands: 0, configuration: 1 } as const;
+
+const refusalWords: Readonly<Record<ProposalRefusal, true>> = {
+  noLeader: true,
+  transferring: true,
+  overloaded: true,
+  configurationPending: true,
+  lastVoter: true,
+  invalidConfiguration: true,
+};
+
+/** The words that a refused proposal may come back with. */
+export const proposalRefusals: readonly ProposalRefusal[] = Object.keys(refusalWords) as ProposalRefusal[];
+
+/**
+ * The wire form of a message. `entries` are those of an AppendEntries, packed by `encodeEntries`: one packing
+ * serves the log and every peer. Without them they are packed here.
+ */
+export function messageToWire(message: Message, entries: Uint8Array | undefined): unknown {
+  const { from, to, term } = message;
+  const kind = messageKinds[message.kind];
+  switch (message.kind) {
+    case "appendEntriesRequest": {
+      const packed = entries ?? encodeEntries(message.entries);
+      return [kind, from, to, term, message.prevLogIndex, message.prevLogTerm, message.leaderCommit, packed];
+    }
+    case "appendEntriesMatched":
+      return [kind, from, to, term, message.matchIndex];
+    case "appendEntriesRejected":
+      return [kind, from, to, term, message.prevLogIndex, message.hint.term, message.hint.index];
+    case "heartbeatRequest":
+      return [kind, from, to, term, message.leaderCommit, message.readRound];
+    case "heartbeatResponse":
+      return [kind, from, to, term, message.readRound];
+    case "preVoteRequest":
+      return [kind, from, to, term, ...committedToWire(message), message.lastLogIndex, message.lastLogTerm];
+    case "requestVoteRequest":
+      return [
+        kind,
+        from,
+        to,
+        term,
+        ...committedToWire(message),
+        message.lastLogIndex,
+        message.lastLogTerm,
+        message.leadershipTransfer,
+      ];
+    case "preVoteResponse":
+    case "requestVoteResponse":
+      return [kind, from, to, term, ...committedToWire(message), message.voteGranted];
+    case "timeoutNowRequest":
+      return [kind, from, to, term];
+    case "transferRequest":
+      return [kind, from, to, term, message.transferee];
+    case "installSnapshotRequest":
+      return [kind, from, to, term, snapshotToWire(message.snapshot)];
+    case "forwardedProposal":
+      return [kind, from, to, term, message.proposalId, ...proposalToWire(message.proposal)];
+    case "forwardedProposalRefused":
+      return [kind, from, to, term, message.proposalId, message.reason];
+    case "readIndexRequest":
+    case "leaseReadRequest":
+      return [kind, from, to, term, message.readId];
+    case "readIndexResponse":
+      return [kind, from, to, term, message.readId, message.readIndex];
+    case "removalNotice":
+      return [kind, from, to, term, message.appliedIndex];
+    case "witnessRequest":
+    case "witnessResponse":
+    case "witnessNotice":
+      return [kind, from, to, term, ...witnessToWire(message)];
+  }
+}
+
+function committedToWire({ committed }: CampaignMessage): readonly [index: number, term: number] {
+  return [committed.index, committed.term];
+}
+
+/**
+ * Commands travel as one slab and where each ends in it, which decodes in half the time that a byte string a
+ * command takes. A change is rare, and travels as the log keeps it.
+ */
+function proposalToWire(proposal: ForwardedProposal["proposal"]): readonly unknown[] {
+  if (proposal.kind === "configuration") return [proposalKinds.configuration, proposal.change];
+  let bytes = 0;
+  const ends = proposal.commands.map((command) => {
+    bytes += command.length;
+    return bytes;
+  });
+  const slab = new Uint8Array(bytes);
+  proposal.commands.forEach((command, position) => {
+    slab.set(command, (ends[position] ?? 0) - command.length);
+  });
+  return [proposalKinds.commands, slab, ends];
+}

@@ -1,0 +1,160 @@
+/**
+ * @module
+ * What nodes say to each other beside Raft: what a leader knows of its followers, and how their states stand.
+ * Nothing of Raft's safety rests on these.
+ */
+
+import { CodecError } from "../../../base/cbor/codec-error.ts";
+import type { LogIndex, NodeId } from "../../../raft/types.ts";
+import { idsOf, membersMax } from "../../../storage/format/configuration.ts";
+import { booleanOf, integerOf, listOf, nodeIdOf, tupleOf, wholeOf } from "../../../storage/format/field.ts";
+import { noticeOfRows, rowsOfNotice, type SpaceNotice, unaskedId } from "./space-notice.ts";
+
+/** Asks the leader how far its followers are. */
+export interface InspectRequest {
+  readonly kind: "inspectRequest";
+  /** Not 0 (`space-notice.ts`). */
+  readonly inspectId: number;
+}
+
+export interface PeerProgress {
+  readonly id: NodeId;
+  readonly matchIndex: LogIndex;
+  readonly healthy: boolean;
+}
+
+export interface InspectResponse {
+  readonly kind: "inspectResponse";
+  readonly inspectId: number;
+  readonly progress: readonly PeerProgress[];
+}
+
+/** How the sender's state stood after an entry: its leader compares. */
+export interface StateMarkNotice {
+  readonly kind: "stateMark";
+  readonly index: LogIndex;
+  readonly revision: number;
+  readonly stateHash: number;
+}
+
+/** A follower's report to its leader, once a second. */
+export interface ApplyReport {
+  readonly kind: "applyReport";
+  readonly appliedIndex: LogIndex;
+  /** Whether the sender's log or store is hung. */
+  readonly stalled: boolean;
+}
+
+/** The cluster level from which an `ApplyReport` may be sent. */
+export const applyReportLevel = 5;
+
+/** Asks any member who the members are. Sent only by a node that knows a revoked id, so from level 5 on. */
+export interface MembersRequest {
+  readonly kind: "membersRequest";
+}
+
+/** The members as of the sender's applied index. */
+export interface MembersResponse {
+  readonly kind: "membersResponse";
+  readonly appliedIndex: LogIndex;
+  readonly ids: readonly NodeId[];
+}
+
+export type ServiceMessage =
+  | InspectRequest
+  | InspectResponse
+  | StateMarkNotice
+  | SpaceNotice
+  | ApplyReport
+  | MembersRequest
+  | MembersResponse;
+
+/** First items of their wire form; those of the core's messages are below. */
+export const serviceKinds = {
+  inspectRequest: 32,
+  inspectResponse: 33,
+  stateMark: 34,
+  applyReport: 35,
+  membersRequest: 36,
+  membersResponse: 37,
+} as const;
+
+export function serviceToWire(message: ServiceMessage): unknown {
+  switch (message.kind) {
+    case "inspectRequest":
+      return [serviceKinds.inspectRequest, message.inspectId];
+    case "inspectResponse":
+      return inspectResponseToWire(message.inspectId, message.progress);
+    case "spaceNotice":
+      return inspectResponseToWire(unaskedId, rowsOfNotice(message));
+    case "membersRequest":
+      return [serviceKinds.membersRequest];
+    case "membersResponse":
+      return [serviceKinds.membersResponse, message.appliedIndex, message.ids];
+    case "stateMark":
+      return [serviceKinds.stateMark, message.index, message.revision, message.stateHash];
+    case "applyReport":
+      return [serviceKinds.applyReport, message.appliedIndex, message.stalled];
+  }
+}
+
+function inspectResponseToWire(inspectId: number, progress: readonly PeerProgress[]): unknown {
+  const rows = progress.map(({ id, matchIndex, healthy }) => [id, matchIndex, healthy]);
+  return [serviceKinds.inspectResponse, inspectId, rows];
+}
+
+/** Gives `undefined` for a first item that names no service message; throws `CodecError` for a malformed one. */
+export function serviceFromWire(wire: readonly unknown[]): ServiceMessage | undefined {
+  const code = wire[0] as (typeof serviceKinds)[keyof typeof serviceKinds];
+  switch (code) {
+    case serviceKinds.inspectRequest: {
+      const [, inspectId] = tupleOf(wire, 2, "inspectRequest");
+      return { kind: "inspectRequest", inspectId: integerOf(inspectId, "inspectId") };
+    }
+    case serviceKinds.inspectResponse: {
+      const [, id, rows] = tupleOf(wire, 3, "inspectResponse");
+      const [inspectId, progress] = [integerOf(id, "inspectId"), progressOf(rows)];
+      return inspectId === unaskedId ? noticeOfRows(progress) : { kind: "inspectResponse", inspectId, progress };
+    }
+    case serviceKinds.stateMark: {
+      const [, index, revision, stateHash] = tupleOf(wire, 4, "stateMark");
+      return {
+        kind: "stateMark",
+        index: wholeOf(index, "index"),
+        revision: wholeOf(revision, "revision"),
+        stateHash: wholeOf(stateHash, "stateHash"),
+      };
+    }
+    case serviceKinds.applyReport: {
+      const [, appliedIndex, stalled] = tupleOf(wire, 3, "applyReport");
+      return {
+        kind: "applyReport",
+        appliedIndex: wholeOf(appliedIndex, "appliedIndex"),
+        stalled: booleanOf(stalled, "stalled"),
+      };
+    }
+    case serviceKinds.membersRequest:
+      tupleOf(wire, 1, "membersRequest");
+      return { kind: "membersRequest" };
+    case serviceKinds.membersResponse: {
+      const [, appliedIndex, ids] = tupleOf(wire, 3, "membersResponse");
+      return { kind: "membersResponse", appliedIndex: wholeOf(appliedIndex, "appliedIndex"), ids: idsOf(ids, "ids") };
+    }
+    default:
+      code satisfies never;
+      return undefined;
+  }
+}
+
+function progressOf(value: unknown): readonly PeerProgress[] {
+  const rows = listOf(value, "progress");
+  if (rows.length > membersMax) throw new CodecError(`progress of more than ${membersMax}`, 0);
+  return rows.map((row) => {
+    const [id, matchIndex, healthy] = tupleOf(row, 3, "progress");
+    return {
+      id: nodeIdOf(id, "progress id"),
+      matchIndex: wholeOf(matchIndex, "matchIndex"),
+      healthy: booleanOf(healthy, "healthy"),
+    };
+  });
+}

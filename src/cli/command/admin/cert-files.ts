@@ -1,0 +1,76 @@
+/**
+ * @module
+ * The directory with an authority and the certificates that it signed: `ca.crt`, `node-n1.crt`, `client-ci.crt`, and the
+ * keys beside them.
+ */
+
+import { X509Certificate } from "node:crypto";
+import { mkdir, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { StartError } from "../../../base/errors/balsa-error.ts";
+import { isError } from "../../../base/errors/caught.ts";
+import type { KeyPair } from "../../../base/tls/authority.ts";
+import { followLinks } from "../args/file-name.ts";
+
+export interface PairFiles {
+  readonly cert: string;
+  readonly key: string;
+}
+
+/** No id of a node can make another kind of file of it. */
+export function filesOf(dir: string, kind: "ca" | `node-${string}` | `client-${string}`): PairFiles {
+  return { cert: join(dir, `${kind}.crt`), key: join(dir, `${kind}.key`) };
+}
+
+export async function readAuthority(dir: string): Promise<KeyPair> {
+  const files = filesOf(dir, "ca");
+  const [certificate, key] = [await textIn(files.cert), await textIn(files.key)];
+  if (certificate !== undefined && key !== undefined) return { certificate, key };
+  const missing = certificate === undefined ? files.cert : files.key;
+  throw new StartError(`${missing} does not exist: balsa cert init makes an authority, and --dir names where one is`);
+}
+
+/** The first file of the two that exists. */
+export async function existing({ cert, key }: PairFiles): Promise<string | undefined> {
+  for (const path of [key, cert]) if ((await textIn(path)) !== undefined) return path;
+  return undefined;
+}
+
+/** The names and addresses of a certificate that `balsa cert node` has written; none when there is none. */
+export async function hostsIn(cert: string): Promise<readonly string[]> {
+  const text = await textIn(cert);
+  if (text === undefined) return [];
+  const names = new X509Certificate(text).subjectAltName?.split(", ") ?? [];
+  return names.flatMap((name) => /^(?:DNS|IP Address):(.+)$/.exec(name)?.[1] ?? []);
+}
+
+/** Only the owner can ever read the key. Each file is replaced atomically; a link to it stays. */
+export async function writePair(files: PairFiles, { certificate, key }: KeyPair): Promise<void> {
+  await mkdir(dirname(files.cert), { recursive: true });
+  const parts = [
+    { path: followLinks(files.key), text: key, mode: 0o600 },
+    { path: followLinks(files.cert), text: certificate, mode: 0o644 },
+  ];
+  const written: string[] = [];
+  try {
+    for (const { path, text, mode } of parts) {
+      const part = `${path}.new`;
+      await rm(part, { force: true });
+      await writeFile(part, text, { flag: "wx", mode, flush: true });
+      written.push(part);
+    }
+    for (const { path } of parts) await rename(`${path}.new`, path);
+  } finally {
+    for (const part of written) await rm(part, { force: true });
+  }
+}
+
+/** Undefined when there is no such file. */
+async function textIn(path: string): Promise<string | undefined> {
+  try {
+    return await readFile(path, "utf8");
+  } catch (cause) {
+    if (isError(cause) && "code" in cause && cause.code === "ENOENT") return undefined;
+    throw cause;
+  }
+}

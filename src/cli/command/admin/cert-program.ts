@@ -1,0 +1,61 @@
+/**
+ * @module
+ * The commands that make certificates: what they take, and an example of each.
+ */
+
+import { type Command, Option } from "commander";
+import { outputOption, yesOption } from "../args/option.ts";
+
+export type CertCommandName = "init" | "node" | "client";
+
+const initHelp = `
+Writes ca.crt, which every node and client needs, and ca.key, which signs. Whoever has ca.key can make certificates that
+your cluster trusts: keep it away from the nodes. An authority is never overwritten.
+
+Example:
+  balsa cert init`;
+
+const nodeHelp = `
+The certificate is for the node's port for clients and for its links to other nodes. It is always valid for localhost,
+127.0.0.1 and ::1 too. Without --host, a certificate that is replaced keeps its hosts.
+
+Examples:
+  balsa cert node n1 --host n1.example --host 10.0.0.1
+  balsa cert node n1 --yes        (renews it)`;
+
+const clientHelp = `
+With it, a client identifies itself to nodes that ask for a certificate.
+
+Example:
+  balsa cert client ci`;
+
+/** `exit` is given the code of the command that runs. */
+export function addCertCommands(program: Command, exit: { code: number }): void {
+  const cert = program.command("cert").description("make certificates for TLS").exitOverride();
+  const add = (usage: string, description: string, help: string, options: readonly Option[]): void => {
+    const command = cert.command(usage).description(description);
+    for (const option of [...options, ...common(), outputOption()]) command.addOption(option);
+    const name = command.name() as CertCommandName;
+    command
+      .exitOverride()
+      .allowExcessArguments(false)
+      .addHelpText("after", help)
+      .action(async () => {
+        const { runCertCommand } = await import("./cert-command.ts");
+        exit.code = await runCertCommand(name, command.args[0] ?? "", command.opts());
+      });
+  };
+  const host = new Option("--host <name>", "a name or an IP address at which the node is reached (may be repeated)");
+  host.argParser((text: string, before: readonly string[] | undefined) => [...(before ?? []), text]);
+  const yes = yesOption("replace a certificate that exists");
+  add("init", "make an authority, which signs all other certificates", initHelp, []);
+  add("node <id>", "make a node's certificate", nodeHelp, [host, yes]);
+  add("client <name>", "make a client's certificate", clientHelp, [yes]);
+}
+
+function common(): readonly Option[] {
+  return [
+    new Option("--dir <directory>", "where the authority and all certificates are").default("./certs"),
+    new Option("--days <n>", "how long it is valid (default 3650 for an authority, else 365)"),
+  ];
+}

@@ -1,0 +1,165 @@
+/**
+ * @module
+ * `balsa member list|add|remove|promote|update|replace`: who belongs to a running cluster, and in which role.
+ */
+
+import { parseAddress } from "../../../base/address/address.ts";
+import { BalsaError } from "../../../base/errors/balsa-error.ts";
+import type { ListedMember, MemberAddresses, NewMember } from "../../../client/api/members.ts";
+import type { BalsaClient } from "../../../client/balsa-client.ts";
+import { withoutCall } from "../../../client/support/refusal.ts";
+import { withProgress } from "../../../cluster/launch/progress.ts";
+import { type Flags, UsageError } from "../args/resolve.ts";
+import { mayGoOn, promptOf } from "../io/confirm.ts";
+import { advise, complain, openClient, outputOf } from "../io/open-client.ts";
+import { printDone, printMember, printMembers } from "../io/print.ts";
+
+export type MemberCommandName = "list" | "add" | "remove" | "promote" | "update" | "replace";
+
+const waitingFor: Readonly<Record<MemberCommandName, (id: string) => string>> = {
+  list: () => "waiting for an answer",
+  add: (id) => `waiting until ${id} is a member and has caught up`,
+  remove: (id) => `waiting until ${id} is no member any more`,
+  promote: (id) => `waiting until ${id} has caught up and has a vote`,
+  update: (id) => `waiting until the cluster knows where ${id} is`,
+  replace: (id) => `waiting until the new ${id} is a member and has caught up`,
+};
+
+/** Gives the exit code: 0, or 1 when it failed. Throws a UsageError for wrong usage. */
+export async function runMemberCommand(name: MemberCommandName, id: string, flags: Flags): Promise<number> {
+  return await withProgress(
+    () => waitingFor[name](id),
+    () => changeMembers(name, id, flags),
+  );
+}
+
+async function changeMembers(name: MemberCommandName, id: string, flags: Flags): Promise<number> {
+  const client = await openClient(flags);
+  const output = outputOf(flags);
+  try {
+    switch (name) {
+      case "list":
+        printMembers(output, await client.members.list());
+        return 0;
+      case "add":
+        printMember(output, await client.members.add(newMemberOf(id, flags)));
+        return 0;
+      case "remove":
+        if (!(await mayRemove(client, id, flags))) return 1;
+        await client.members.remove(id);
+        printDone(output, { id });
+        return 0;
+      case "promote":
+        printMember(output, await client.members.promote(id));
+        return 0;
+      case "update":
+        printMember(output, await client.members.update(id, someAddressOf(flags)));
+        return 0;
+      case "replace":
+        return await replace(client, id, flags);
+    }
+  } catch (cause) {
+    if (!(cause instanceof BalsaError)) throw cause;
+    complain(cause, name !== "list");
+    advise(cause, client, flags);
+    return 1;
+  } finally {
+    client.close();
+  }
+}
+
+/** Asks before a healthy voter is removed. False if that was declined. */
+async function mayRemove(client: BalsaClient, id: string, flags: Flags): Promise<boolean> {
+  if (promptOf(flags) === undefined) return true;
+  const member = (await client.members.list()).find((listed) => listed.id === id);
+  if (member?.role !== "voter" || !member.healthy) return true;
+  return await mayGoOn(`${id} is a healthy voter. Remove it from the cluster?`, flags);
+}
+
+/**
+ * First removes the old directory, so that its acknowledgements no longer count. Then adds the new one as a learner,
+ * which counts in no quorum while it catches up.
+ */
+async function replace(client: BalsaClient, id: string, flags: Flags): Promise<number> {
+  const { httpAddr, raftAddr } = addressesOf(flags);
+  const incarnation = textIn(flags, "incarnation");
+  const before = (await client.members.list()).find((member) => member.id === id);
+  if (before === undefined) throw new BalsaError("MEMBER_NOT_FOUND", `no member is called ${id}`);
+  const question = `${id} is alive: its data directory would be given up for a new, empty one. Go on?`;
+  if (before.healthy && !(await mayGoOn(question, flags))) return 1;
+  if (before.healthy && incarnation === undefined) {
+    process.stderr.write(
+      `balsa: the old ${id} is still running, and can take the new one's place: end it first, or name the new data ` +
+        `directory with --incarnation\n`,
+    );
+  }
+  const member: NewMember = {
+    id,
+    httpAddr: httpAddr ?? before.httpAddr,
+    raftAddr: raftAddr ?? before.raftAddr,
+    // What it was meant to be: of the old directory's way to a vote nothing is left.
+    role: before.joining ? "voter" : before.role,
+    ...(incarnation === undefined ? {} : { incarnation }),
+  };
+  await client.members.remove(id);
+  try {
+    printMember(outputOf(flags), await client.members.add(member));
+  } catch (cause) {
+    if (!(cause instanceof BalsaError) || cause.code !== "TIMEOUT") throw afterRemoval(cause, member);
+    await reportWaiting(client, member, cause, flags);
+  }
+  return 0;
+}
+
+/** Replaced it is, as soon as it is listed: what is missing is its process. */
+async function reportWaiting(client: BalsaClient, member: NewMember, why: BalsaError, flags: Flags): Promise<void> {
+  const listed: ListedMember | undefined = (await client.members.list()).find(({ id }) => id === member.id);
+  if (listed === undefined) throw afterRemoval(why, member);
+  printMember(outputOf(flags), listed);
+  const door = (await client.members.list()).find(({ id, healthy }) => id !== member.id && healthy);
+  process.stderr.write(
+    `balsa: ${member.id} is replaced, and a learner until its node has caught up. If that is not running: balsa serve ` +
+      `--id ${member.id} --http ${member.httpAddr} --raft ${member.raftAddr} --data DIRECTORY --join ` +
+      `${client.endpoints[0]?.protocol ?? "http:"}//${door?.httpAddr ?? "HOST:PORT-OF-A-MEMBER"}\n`,
+  );
+}
+
+function afterRemoval(cause: unknown, { id, httpAddr, raftAddr, incarnation }: NewMember): unknown {
+  if (!(cause instanceof BalsaError)) return cause;
+  const only = incarnation === undefined ? "" : ` --incarnation ${incarnation}`;
+  const command = `balsa member add ${id} --http ${httpAddr} --raft ${raftAddr}${only}`;
+  const rest = `${id} was removed, but not added again: ${command}`;
+  return new BalsaError(cause.code, `${withoutCall(cause)}; ${rest}`, "unknown");
+}
+
+function newMemberOf(id: string, flags: Flags): NewMember {
+  const { httpAddr, raftAddr } = addressesOf(flags);
+  if (httpAddr === undefined || raftAddr === undefined) {
+    throw new UsageError("--http and --raft are required: where clients and other nodes reach the new member");
+  }
+  const incarnation = textIn(flags, "incarnation");
+  const role = flags["learner"] === true ? "learner" : "voter";
+  return { id, httpAddr, raftAddr, role, ...(incarnation === undefined ? {} : { incarnation }) };
+}
+
+function someAddressOf(flags: Flags): MemberAddresses {
+  const addresses = addressesOf(flags);
+  if (Object.keys(addresses).length > 0) return addresses;
+  throw new UsageError("--http or --raft is required: where the member is reached now");
+}
+
+function addressesOf(flags: Flags): MemberAddresses {
+  const [httpAddr, raftAddr] = [addressIn(flags, "http"), addressIn(flags, "raft")];
+  return { ...(httpAddr === undefined ? {} : { httpAddr }), ...(raftAddr === undefined ? {} : { raftAddr }) };
+}
+
+function textIn(flags: Flags, name: string): string | undefined {
+  const value = flags[name];
+  return typeof value === "string" ? value : undefined;
+}
+
+function addressIn(flags: Flags, name: "http" | "raft"): string | undefined {
+  const text = textIn(flags, name);
+  if (text === undefined || parseAddress(text) !== null) return text;
+  throw new UsageError(`--${name}: ${JSON.stringify(text)} is not host:port (as 127.0.0.1:8091 or [::1]:8091)`);
+}

@@ -1,0 +1,61 @@
+/**
+ * @module
+ * `balsa recover`: goes on with what one node has, after its cluster has lost a majority for good.
+ */
+
+import { StorageError } from "../../../base/errors/balsa-error.ts";
+import { withProgress } from "../../../cluster/launch/progress.ts";
+import { recover, type Survivor } from "../../../cluster/offline/recover.ts";
+import { readSettings } from "../args/config-file.ts";
+import type { Flags } from "../args/resolve.ts";
+import { recoverSettings } from "../args/settings.ts";
+import { printFields, showShare } from "../backup/backup-print.ts";
+import { accepted, confirm, terminalOf } from "../io/confirm.ts";
+import { outputOf, tell } from "../io/open-client.ts";
+
+/** Gives the exit code: 0, or 1 when nothing was changed. Throws a StartError when the directory is not to be recovered. */
+export async function runRecover(flags: Flags): Promise<number> {
+  const settings = readSettings(recoverSettings, flags);
+  const [data = ""] = recoverSettings.filter(({ name }) => name === "data").map((one) => settings.requiredText(one));
+  const progress = { text: `reading ${data}` };
+  try {
+    const recovered = await withProgress(
+      () => progress.text,
+      () =>
+        recover({
+          data,
+          nodeId: settings.text("id"),
+          mayGoOn: (survivor) => isMeant(survivor, flags),
+          onRead: (file) => showShare(progress, data, file),
+        }),
+    );
+    if (recovered === null) return 1;
+    const { nodeId, newClusterId, newRevision, keys, leases } = recovered;
+    printFields(outputOf(flags), { clusterId: newClusterId, revision: newRevision, keys, leases });
+    tell(
+      `${data} is the first node of a new cluster. Start it as before (balsa serve --id ${nodeId} --data ${data}), and the ` +
+        "others on empty directories with --join. What it replaces is kept there as *.replaced; remove it when all is well",
+    );
+    return 0;
+  } catch (cause) {
+    if (!(cause instanceof StorageError)) throw cause;
+    tell(cause.message);
+    return 1;
+  }
+}
+
+/** Scripts have to say so beforehand: what is lost here cannot be had back. */
+async function isMeant(survivor: Survivor, flags: Flags): Promise<boolean> {
+  const { nodeId, others, revision, keys, logLoss } = survivor;
+  if (logLoss !== null) tell(`The log is lost, so only what was applied is saved: ${logLoss}`);
+  tell(`${nodeId} has ${keys} keys as of revision ${revision}. It begins a new cluster with them, alone.`);
+  tell(
+    `Writes that only ${others.join(", ")} had are lost, also acknowledged ones. Never start ${others.join(", ")} on the ` +
+      "old directories again: together they would go on as the old cluster.",
+  );
+  if (flags["yes"] === true) return true;
+  const terminal = terminalOf(flags);
+  if (terminal !== undefined) return accepted(await confirm(terminal, "Go on?"));
+  tell("nothing was changed: say --yes if this is meant");
+  return false;
+}

@@ -1,0 +1,71 @@
+/**
+ * @module
+ * `balsa token create|list|revoke`.
+ */
+
+import type { TokenInfo, TokenRights } from "../../../client/api/tokens.ts";
+import { readLocalDoor } from "../../../cluster/host/local-access.ts";
+import { type Flags, UsageError } from "../args/resolve.ts";
+import { outputOf, tell, withClient } from "../io/open-client.ts";
+import { prefixWarning } from "../io/prefix-warning.ts";
+import { printDone, printRows } from "../io/print.ts";
+import type { TokenCommandName } from "./token-program.ts";
+
+/** Gives the exit code. Throws a UsageError for wrong usage. */
+export async function runTokenCommand(name: TokenCommandName, token: string, flags: Flags): Promise<number> {
+  const rights = name === "create" ? rightsOf(flags) : {};
+  return await withClient(
+    flags,
+    name !== "list",
+    async ({ tokens }) => {
+      const output = outputOf(flags);
+      switch (name) {
+        case "create": {
+          const made = await tokens.create(token, rights);
+          process.stdout.write(output === "json" ? `${JSON.stringify(made)}\n` : `${made.token}\n`);
+          return 0;
+        }
+        case "list":
+          printRows(output, await tokens.list(), cellsOf);
+          return 0;
+        case "revoke":
+          await tokens.revoke(token);
+          printDone(output, { name: token });
+          return 0;
+      }
+    },
+    doorOf(flags),
+  );
+}
+
+function doorOf(flags: Flags): ReturnType<typeof readLocalDoor> | undefined {
+  const directory = flags["data"];
+  return typeof directory === "string" ? readLocalDoor(directory) : undefined;
+}
+
+function rightsOf(flags: Flags): TokenRights {
+  const [read, write] = [listIn(flags, "read"), listIn(flags, "write")];
+  const [observe, admin, ttl] = [flags["observe"] === true, flags["admin"] === true, flags["ttl"]];
+  if (read.length + write.length === 0 && !observe && !admin)
+    throw new UsageError("say what the token may do: --read, --write, --observe or --admin");
+  for (const prefix of read) tell(prefixWarning("--read", prefix));
+  for (const prefix of write) tell(prefixWarning("--write", prefix));
+  return { read, write, observe, admin, ...(typeof ttl === "string" ? { ttl } : {}) };
+}
+
+function listIn(flags: Flags, name: string): readonly string[] {
+  const value: unknown = flags[name];
+  return Array.isArray(value) ? value.map(String) : [];
+}
+
+function cellsOf({ name, read, write, observe, admin, expiresAt }: TokenInfo): Readonly<Record<string, string>> {
+  const shown = (prefixes: TokenInfo["read"]): string => prefixes.map((each) => JSON.stringify(each)).join(",") || "-";
+  return {
+    name,
+    read: shown(read),
+    write: shown(write),
+    observe: String(observe),
+    admin: String(admin),
+    expiresAt: expiresAt ?? "-",
+  };
+}

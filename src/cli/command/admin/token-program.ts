@@ -1,0 +1,60 @@
+/**
+ * @module
+ * The commands about tokens: what they take, and an example of each.
+ */
+
+import { type Command, Option } from "commander";
+import { addSettings, outputOption } from "../args/option.ts";
+import { clientSettings } from "../args/settings.ts";
+
+export type TokenCommandName = "create" | "list" | "revoke";
+
+const createHelp = `
+Prints the token, and nothing else, on stdout. It is said this once: the cluster keeps only a hash of it.
+
+With --data, a node that runs on this machine is asked by its directory. Whoever can read that needs no token. So the first
+admin's token is made, and a lost one replaced.
+
+Examples:
+  balsa token create ops --admin --data ./data/n1 > ops.token
+  balsa token create ci --read config/ --write jobs/ --ttl 90d --token-file ops.token`;
+
+const revokeHelp = `
+In force on all nodes within a second, open watches included.
+
+Example:
+  balsa token revoke ci`;
+
+/** `exit` is given the code of the command that runs. */
+export function addTokenCommands(program: Command, exit: { code: number }): void {
+  const token = program.command("token").description("make, list and revoke tokens").exitOverride();
+  const add = (usage: string, description: string, help: string, options: readonly Option[] = []): void => {
+    const command = token.command(usage).description(description);
+    for (const option of [...options, localOption(), outputOption()]) command.addOption(option);
+    const name = command.name() as TokenCommandName;
+    addSettings(command, clientSettings)
+      .addHelpText("after", help)
+      .action(async () => {
+        const { runTokenCommand } = await import("./token-command.ts");
+        exit.code = await runTokenCommand(name, command.args[0] ?? "", command.opts());
+      });
+  };
+  add("create <name>", "make a token, and print it", createHelp, [
+    listOption("--read <prefix>", "keys that it may read; an empty prefix is every key (may be repeated)"),
+    listOption("--write <prefix>", "keys that it may write; that does not include reading (may be repeated)"),
+    new Option("--observe", "it may see status, metrics and members"),
+    new Option("--admin", "it may do everything"),
+    new Option("--ttl <time>", "how long it is valid, as 90d; without it, until it is revoked"),
+  ]);
+  add("list", "list tokens and their rights", "");
+  add("revoke <name>", "end a token", revokeHelp);
+}
+
+function localOption(): Option {
+  return new Option("--data <directory>", "ask the node that runs on this directory, without a token");
+}
+
+function listOption(flags: string, help: string): Option {
+  const option = new Option(flags, help);
+  return option.argParser((text: string, before: readonly string[] | undefined) => [...(before ?? []), text]);
+}

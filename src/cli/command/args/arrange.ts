@@ -1,0 +1,184 @@
+/**
+ * @module
+ * What was typed, in the order that commander reads: command names, then options, then values. Refuses names that do not
+ * exist, and says which was meant.
+ */
+
+import type { Command, Option } from "commander";
+import { nearest } from "../../../base/errors/nearest.ts";
+import { otherCommands, otherOptions } from "./other-names.ts";
+import { UsageError } from "./resolve.ts";
+
+export interface Arranged {
+  readonly args: readonly string[];
+  /** The command to run that `lock` and `watch` are given after `--`; empty when there is none. */
+  readonly command: readonly string[];
+}
+
+/** Throws a UsageError for a command or an option that does not exist. */
+export function arrange(program: Command, typed: readonly string[]): Arranged {
+  const [first = "", ...others] = typed;
+  if (first === "-v" || first === "version") return { args: ["--version", ...others], command: [] };
+  // `help lease grant` and `--help lease grant` are `lease grant --help`.
+  if ((first === "help" || isHelp(first)) && others.length > 0) return arrange(program, [...others, "--help"]);
+  const { leaf, names, early, rest } = findCommand(program, typed);
+  if (leaf.commands.length > 0) return { args: [...names, ...early, ...rest], command: [] };
+  const given = [...early, ...rest];
+  const { operands, dashesAt } = readOptions(leaf, given);
+  const args = [...names, ...given];
+  if (!runsCommand.has(names.join(" "))) {
+    requireFew(leaf, dashesAt === undefined ? operands : [...operands, ...given.slice(dashesAt + 1)]);
+    return { args, command: [] };
+  }
+  if (operands.length > 1) {
+    const [name = "", ...command] = operands;
+    throw new UsageError(`the command to run goes after --: balsa ${names[0]} ${name} -- ${command.join(" ")}`);
+  }
+  if (dashesAt === undefined) return { args, command: [] };
+  // A range needs no key, and a key may itself begin with a dash: `balsa watch -- -key -- command`.
+  const named = operands.length > 0 || given.slice(0, dashesAt).some((word) => /^--(start|end)(=|$)/.test(word));
+  const from = named ? dashesAt : given.indexOf("--", dashesAt + 1);
+  if (from === -1) return { args, command: [] };
+  return { args: [...names, ...given.slice(0, from)], command: given.slice(from + 1) };
+}
+
+/** The commands that run another one, which follows `--`. */
+const runsCommand: ReadonlySet<string> = new Set(["lock", "watch"]);
+
+function requireFew(leaf: Command, values: readonly string[]): void {
+  const most = leaf.registeredArguments.length;
+  const [extra] = values.slice(most);
+  if (extra === undefined) return;
+  const path = pathOf(leaf);
+  const usage = `usage: ${path} ${leaf.usage()}`;
+  const advice = most === 0 ? "it takes options alone" : "a value with spaces goes into quotes";
+  throw new UsageError(`too many arguments for ${path}: ${JSON.stringify(extra)} is one more; ${advice} (${usage})`);
+}
+
+interface Found {
+  readonly leaf: Command;
+  readonly names: readonly string[];
+  /** Options that stand before the command's name, or in the middle of it. */
+  readonly early: readonly string[];
+  readonly rest: readonly string[];
+}
+
+function findCommand(program: Command, typed: readonly string[]): Found {
+  const names: string[] = [];
+  const early: string[] = [];
+  let leaf = program;
+  let at = 0;
+  while (at < typed.length && leaf.commands.length > 0) {
+    const word = typed[at] ?? "";
+    if (word === "--" || word === "help" || isHelp(word) || optionOf(program, word) !== undefined) break;
+    at += 1;
+    if (word.startsWith("-")) {
+      const options = leavesOf(program).flatMap((command) => optionOf(command, word) ?? []);
+      if (options.length === 0) throw unknownOption(program, word);
+      early.push(word);
+      if (!word.includes("=") && takesNext(options[0], word) && at < typed.length) early.push(typed[at++] ?? "");
+      continue;
+    }
+    const next = leaf.commands.find((command) => command.name() === word);
+    if (next === undefined) throw unknownCommand(leaf, word);
+    names.push(word);
+    leaf = next;
+  }
+  return { leaf, names, early, rest: typed.slice(at) };
+}
+
+interface Read {
+  /** The values before `--`. */
+  readonly operands: readonly string[];
+  /** Where `--` stands. */
+  readonly dashesAt: number | undefined;
+}
+
+function readOptions(command: Command, given: readonly string[]): Read {
+  const operands: string[] = [];
+  for (let at = 0; at < given.length; at++) {
+    const word = given[at] ?? "";
+    if (word === "--") return { operands, dashesAt: at };
+    if (!/^-./.test(word) || isNumber(word)) {
+      operands.push(word);
+      continue;
+    }
+    // Those of the program itself, as --version, are taken anywhere.
+    if (isHelp(word) || (command.parent !== null && optionOf(rootOf(command), word) !== undefined)) continue;
+    const option = optionOf(command, word);
+    if (option === undefined) throw unknownOption(command, word);
+    if (takesNext(option, word)) at += 1;
+  }
+  return { operands, dashesAt: undefined };
+}
+
+/** `--name`, `--name=value`, `-n` and `-nvalue`. */
+function optionOf(command: Command, word: string): Option | undefined {
+  if (word.startsWith("--")) {
+    const [name] = word.split("=", 1);
+    return command.options.find(({ long }) => long === name);
+  }
+  return command.options.find(({ short }) => short !== undefined && short !== null && word.startsWith(short));
+}
+
+function takesNext(option: Option | undefined, word: string): boolean {
+  return option?.required === true && (word === option.long || word === option.short);
+}
+
+function isHelp(word: string): boolean {
+  return word === "-h" || word === "--help";
+}
+
+/** A value and no option: commander agrees as long as no option is called by a digit. */
+function isNumber(word: string): boolean {
+  return /^-(\d+|\d*\.\d+)(e[+-]?\d+)?$/.test(word);
+}
+
+function leavesOf(command: Command): readonly Command[] {
+  return command.commands.length === 0 ? [command] : command.commands.flatMap(leavesOf);
+}
+
+function rootOf(command: Command): Command {
+  return command.parent === null ? command : rootOf(command.parent);
+}
+
+function unknownCommand(parent: Command, word: string): UsageError {
+  const path = pathOf(parent);
+  const known = parent.commands.map((command) => command.name());
+  const meant = nearest(word, known);
+  // Without `balsa `: as the table has it.
+  const full = `${path} ${word.toLowerCase()}`.slice(rootOf(parent).name().length + 1);
+  const other = Object.hasOwn(otherCommands, full) ? otherCommands[full] : undefined;
+  let advice = `${path} --help lists the commands`;
+  if (other !== undefined) advice = `here that is balsa ${other}`;
+  else if (meant !== undefined) advice = `did you mean ${path} ${meant}?`;
+  return new UsageError(`unknown command '${word}'; ${advice}`);
+}
+
+function unknownOption(command: Command, word: string): UsageError {
+  const [name = word] = word.split("=", 1);
+  const letters = name.replace(/^-+/, "");
+  const path = pathOf(command);
+  const takesValues = command.registeredArguments.length > 0;
+  const known = command.options.flatMap(({ long }) => (typeof long === "string" ? [long] : []));
+  const meant = name.startsWith("--") ? nearest(name, known) : undefined;
+  const other = otherOptionOf(command, letters);
+  let advice = `${path} --help lists the options`;
+  if (other !== undefined) advice = `here that is ${other}`;
+  else if (meant !== undefined) advice = `did you mean ${meant}?`;
+  else if (takesValues) advice += `; a value that begins with a dash goes after --, as in ${path} … -- ${word}`;
+  return new UsageError(`unknown option '${name}'; ${advice}`);
+}
+
+/** What the command has instead; nothing when it has nothing of the kind. */
+function otherOptionOf(command: Command, letters: string): string | undefined {
+  if (!Object.hasOwn(otherOptions, letters)) return undefined;
+  return otherOptions[letters]?.find((text) => {
+    const [option = ""] = text.split(" ");
+    return !option.startsWith("-") || optionOf(command, option) !== undefined || command.parent === null;
+  });
+}
+
+function pathOf(command: Command): string {
+  return command.parent === null ? command.name() : `${pathOf(command.parent)} ${command.name()}`;
+}

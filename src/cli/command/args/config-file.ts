@@ -1,0 +1,61 @@
+/**
+ * @module
+ * The file that `--config` names: one JSON object, a key a setting.
+ *
+ * JSON, since Node reads it; another notation would need a package in the process that holds the data. Editors may save
+ * it with a byte-order mark, in UTF-16 or with any line ends.
+ */
+
+import { messageOf } from "../../../base/errors/caught.ts";
+import { parseJsonText } from "../../../base/json/parse.ts";
+import { positionOf } from "../../../base/json/place.ts";
+import { inspectNames } from "../../../base/json/repeated-name.ts";
+import { decodeJsonText } from "../../../base/json/text.ts";
+import { readSmallFile } from "./file-name.ts";
+import {
+  type ConfigFile,
+  type Flags,
+  pathFrom,
+  resolveSettings,
+  type Settings,
+  UsageError,
+  variableValue,
+} from "./resolve.ts";
+import type { Setting } from "./setting.ts";
+
+/** One command's settings from all sources. Throws a UsageError that says what to mend. */
+export function readSettings(table: readonly Setting[], flags: Flags): Settings {
+  return resolveSettings(table, { flags, env: process.env, file: readConfigFile(configPathOf(flags)) });
+}
+
+/** Undefined when no config file was named. */
+export function configPathOf(flags: Flags): string | undefined {
+  if (typeof flags["config"] === "string") return flags["config"];
+  const variable = variableValue(process.env["BALSA_CONFIG"], "path");
+  return variable === undefined ? undefined : pathFrom(variable, "BALSA_CONFIG");
+}
+
+function readConfigFile(path: string | undefined): ConfigFile | undefined {
+  if (path === undefined) return undefined;
+  const refusal = (why: string): UsageError => new UsageError(`config file ${path}: ${why}`);
+  const decoded = decodeJsonText(bytesOf(path, refusal));
+  if (decoded.kind === "fault") throw refusal(decoded.why);
+  const { text } = decoded;
+  const parsed = parseJsonText(text);
+  if (parsed.kind === "fault") throw refusal(`not JSON: ${parsed.why}`);
+  const { value } = parsed;
+  if (typeof value !== "object" || value === null || Array.isArray(value))
+    throw refusal('not a JSON object, as {"http": "127.0.0.1:8091"}');
+  const names = inspectNames(text);
+  if (names.kind === "repeated")
+    throw refusal(`${JSON.stringify(names.name)} is set twice, again on line ${positionOf(text, names.at).line}`);
+  return { path, entries: { ...value } };
+}
+
+function bytesOf(path: string, refusal: (why: string) => UsageError): Uint8Array {
+  try {
+    return readSmallFile(path, "--config");
+  } catch (cause) {
+    throw refusal(messageOf(cause));
+  }
+}

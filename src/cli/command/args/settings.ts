@@ -1,0 +1,292 @@
+/**
+ * @module
+ * Every setting of the command line: its name, type, default and help, each said once.
+ */
+
+import { backupDefaults } from "../../../cluster/options/backup-plan.ts";
+import { defaults } from "../../../cluster/options/defaults.ts";
+import { tokenModes } from "../../../cluster/options/token-mode.ts";
+import type { Setting } from "./setting.ts";
+import { tlsSettings } from "./tls-settings.ts";
+
+const logLevel: Setting = {
+  name: "log-level",
+  type: "string",
+  placeholder: "level",
+  default: "info",
+  choices: ["debug", "info", "warn", "error"],
+  help: "log lines of this level and above",
+};
+
+const logFormat: Setting = {
+  name: "log-format",
+  type: "string",
+  placeholder: "format",
+  defaultText: "pretty on a terminal, else json",
+  choices: ["json", "pretty"],
+  help: "one JSON object per line, or text for people",
+};
+
+const leaseReads: Setting = {
+  name: "lease-reads",
+  type: "boolean",
+  help: "answer level=lease from the leader's clock; set it on all nodes of a cluster or on none",
+};
+
+export const serveSettings: readonly Setting[] = [
+  { name: "id", type: "string", placeholder: "id", help: "this node's name" },
+  {
+    name: "http",
+    type: "string",
+    placeholder: "host:port",
+    default: "127.0.0.1:8091",
+    help: "address for clients",
+  },
+  {
+    name: "raft",
+    type: "string",
+    placeholder: "host:port",
+    default: "127.0.0.1:9091",
+    help: "address for other nodes",
+  },
+  {
+    name: "data",
+    type: "path",
+    placeholder: "directory",
+    help: "this node's own directory; created if missing",
+  },
+  {
+    name: "bootstrap",
+    type: "boolean",
+    help: "start a new cluster if the directory is empty",
+  },
+  {
+    name: "join",
+    type: "string",
+    placeholder: "url",
+    help: "join the cluster of the member at this URL",
+  },
+  {
+    name: "learner",
+    type: "boolean",
+    help: "with --join: stay a learner, without a vote",
+  },
+  {
+    name: "peer",
+    type: "list",
+    placeholder: "url",
+    help: "URL of another node; name all, and --bootstrap starts no second cluster; nodes that all moved find each other by it (may be repeated)",
+  },
+  {
+    name: "no-heal",
+    type: "boolean",
+    help: "stop when this node's log is damaged or lost, instead of letting the cluster refill it",
+  },
+  {
+    name: "advertise-http",
+    type: "string",
+    placeholder: "host:port",
+    help: "address for clients, if they cannot use that of --http",
+  },
+  {
+    name: "advertise-raft",
+    type: "string",
+    placeholder: "host:port",
+    help: "address for other nodes, if they cannot use that of --raft",
+  },
+  {
+    name: "insecure",
+    type: "boolean",
+    help: "allow addresses outside loopback, without encryption or authentication",
+  },
+  ...tlsSettings,
+  {
+    name: "allowed-host",
+    type: "list",
+    placeholder: "name",
+    help: "a name that clients may use for this node in Host (may be repeated)",
+  },
+  {
+    name: "cors-origin",
+    type: "list",
+    placeholder: "origin",
+    help: "a web origin whose pages may send requests (may be repeated)",
+  },
+  {
+    name: "cache-origin",
+    type: "list",
+    placeholder: "url",
+    help: "a folder of an HTTP server that cache groups may load from, ending in / (may be repeated)",
+  },
+  {
+    name: "tokens",
+    type: "string",
+    placeholder: "mode",
+    default: "off",
+    choices: tokenModes,
+    help: "whether requests may or must have a token",
+  },
+  {
+    name: "token-file",
+    type: "path",
+    placeholder: "file",
+    help: "an admin's token for other nodes, to join them without --peer-tls-cert",
+  },
+  {
+    name: "value-bytes-max",
+    type: "bytes",
+    placeholder: "bytes",
+    default: defaults.valueBytesMax,
+    help: "the largest value accepted",
+  },
+  {
+    name: "history-bytes",
+    type: "bytes",
+    placeholder: "bytes",
+    default: defaults.historyBytesMax,
+    help: "space for old versions of keys",
+  },
+  {
+    name: "snapshot-log-bytes",
+    type: "bytes",
+    placeholder: "bytes",
+    defaultText: "64MiB, more for a larger state",
+    help: "make a snapshot when the log exceeds this",
+  },
+  {
+    name: "tick-ms",
+    type: "count",
+    placeholder: "ms",
+    default: defaults.tickMs,
+    help: "length of a tick; a leader sends heartbeats every tick, or every second one while idle",
+  },
+  {
+    name: "election-timeout-ticks",
+    type: "count",
+    placeholder: "ticks",
+    default: defaults.electionTimeoutTicks,
+    help: "without a leader, a node starts an election after a random time between this and twice this",
+  },
+  {
+    name: "backup-dir",
+    type: "path",
+    placeholder: "directory",
+    help: "write backups of the cluster to this directory; set it on one node",
+  },
+  {
+    name: "backup-every",
+    type: "duration",
+    placeholder: "time",
+    default: backupDefaults.everyMs,
+    help: "with --backup-dir: time between backups",
+  },
+  {
+    name: "backup-keep",
+    type: "count",
+    placeholder: "n",
+    default: backupDefaults.keep,
+    help: "with --backup-dir: how many backups to keep; older ones are removed",
+  },
+  { name: "backup-tokens", type: "boolean", help: "with --backup-dir: include tokens, but not their secrets" },
+  leaseReads,
+  logLevel,
+  logFormat,
+  {
+    name: "slow-request",
+    type: "duration",
+    placeholder: "time",
+    default: defaults.slowRequestMs,
+    help: "log requests that take longer, with the time of each stage; 0 turns this off",
+  },
+];
+
+/** Of `balsa snapshot restore`: whose directory is made. */
+export const restoreSettings: readonly Setting[] = serveSettings.filter(({ name }) => name === "id" || name === "data");
+
+/** Of `balsa recover`: whose directory begins anew. */
+export const recoverSettings: readonly Setting[] = restoreSettings;
+
+export const doctorSettings: readonly Setting[] = serveSettings.filter(({ name }) => name === "data");
+
+export const clusterSettings: readonly Setting[] = [
+  {
+    name: "nodes",
+    type: "count",
+    placeholder: "n",
+    default: 3,
+    help: "how many nodes, 1 to 9",
+  },
+  {
+    name: "data",
+    type: "path",
+    placeholder: "directory",
+    default: "./data",
+    help: "directory with a subdirectory for each node",
+  },
+  {
+    name: "http-port",
+    type: "count",
+    placeholder: "port",
+    default: 8091,
+    help: "port for clients of the first node; the others follow",
+  },
+  {
+    name: "raft-port",
+    type: "count",
+    placeholder: "port",
+    default: 9091,
+    help: "port for other nodes of the first node; the others follow",
+  },
+  leaseReads,
+  logLevel,
+  logFormat,
+];
+
+/** How nodes with TLS are known, and who asks them. */
+export const accessSettings: readonly Setting[] = [
+  {
+    name: "tls-ca",
+    type: "path",
+    placeholder: "file",
+    help: "trust certificates of this authority alone",
+  },
+  {
+    name: "tls-cert",
+    type: "path",
+    placeholder: "file",
+    help: "identify yourself by this certificate",
+  },
+  {
+    name: "tls-key",
+    type: "path",
+    placeholder: "file",
+    help: "the private key of --tls-cert, if it is in another file",
+  },
+  {
+    name: "token-file",
+    type: "path",
+    placeholder: "file",
+    help: "send the token in this file; the variable BALSA_TOKEN can hold the token itself",
+  },
+];
+
+export const clientSettings: readonly Setting[] = [
+  {
+    name: "endpoints",
+    type: "list",
+    placeholder: "urls",
+    default: ["127.0.0.1:8091", "127.0.0.1:8092", "127.0.0.1:8093"],
+    help: "nodes to ask, separated by commas; with --tls-ca or --tls-cert, https:// is meant",
+  },
+  ...accessSettings,
+  {
+    name: "timeout-ms",
+    type: "count",
+    placeholder: "ms",
+    default: 5000,
+    help: "how long a request may take, at most 60000",
+  },
+];
+
+/** One file may hold settings of several commands, and each command takes its own. */
+export const everySetting: readonly Setting[] = [...serveSettings, ...clusterSettings, ...clientSettings];

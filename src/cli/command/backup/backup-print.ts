@@ -1,0 +1,43 @@
+/**
+ * @module
+ * What the commands for backups and copies print, and show while they work.
+ */
+
+import type { WholeBackup } from "../../../storage/backup/backup-file.ts";
+import { type BackupInput, nameOfBackup } from "../../../storage/backup/source.ts";
+import type { Progress } from "../io/open-client.ts";
+import { type OutputFormat, print, printJson, printTable } from "../io/print.ts";
+
+/** How far a file has been read. */
+export function showShare(
+  progress: Progress,
+  input: BackupInput,
+  { offset, bytes }: { readonly offset: number; readonly bytes: number | undefined },
+): void {
+  const share = bytes === undefined ? sizeOf(offset) : `${Math.floor((100 * offset) / bytes)} % of ${sizeOf(bytes)}`;
+  progress.text = `verifying ${nameOfBackup(input)}: ${share}`;
+}
+
+type Fields = Readonly<Record<string, string | number>>;
+
+/** What a backup says of itself. */
+export function fieldsOf({ clusterId, revision, time, keys, leases, bytes }: WholeBackup): Fields {
+  return { clusterId, revision, time, keys, leases, bytes };
+}
+
+/** `simple` is one line, as `revision=7 keys=2`. */
+export function printFields(output: OutputFormat, fields: Fields): void {
+  if (output === "json") printJson(fields);
+  else if (output === "table") printTable(Object.keys(fields), [Object.values(fields).map(String)]);
+  else print(lineOf(fields));
+}
+
+export function lineOf(fields: Fields): string {
+  return Object.entries(fields)
+    .map(([name, value]) => `${name}=${value}`)
+    .join(" ");
+}
+
+export function sizeOf(bytes: number): string {
+  return bytes < 2 ** 20 ? `${Math.ceil(bytes / 2 ** 10)} KiB` : `${(bytes / 2 ** 20).toFixed(1)} MiB`;
+}

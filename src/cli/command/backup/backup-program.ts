@@ -1,0 +1,120 @@
+/**
+ * @module
+ * The commands that copy a whole store, or much of it, to files and back.
+ */
+
+import { type Command, Option } from "commander";
+import { addSettings, levelOption, outputOption } from "../args/option.ts";
+import { accessSettings, clientSettings, restoreSettings } from "../args/settings.ts";
+
+export type SnapshotCommandName = "save" | "inspect" | "restore";
+
+const saveHelp = `
+The file holds all keys and leases as of one revision, while writes go on. It is verified before it gets its name, and only
+its owner can read it. With - as the file, the backup goes to stdout and its summary to stderr.
+
+With --data, it is made from the directory of a stopped node, which is not changed. It then holds all of that node's log: it
+may lack the cluster's last writes, and include writes with an unknown outcome. A temporary copy of the directory is made
+beside the file.
+
+Examples:
+  balsa snapshot save backup.balsa
+
+  # Without a leader, from what this node has:
+  balsa snapshot save backup.balsa --level stale --endpoints 127.0.0.1:8092
+
+  # Without a running node:
+  balsa snapshot save backup.balsa --data ./data/n1`;
+
+const inspectHelp = `
+Reads the whole file, and fails (exit 1) when any of it is damaged or missing. The file - is stdin.
+
+Example:
+  balsa snapshot inspect backup.balsa`;
+
+const restoreHelp = `
+The file is verified before anything is written. Without --into, --data becomes the directory of the first node of a new
+cluster. Other nodes join it on empty directories. It takes its first revision from this machine's clock, which must be right.
+Older revisions cannot be read. Conditions, watches, leases and fences of earlier clusters are not valid there.
+
+With --into, the keys are put into a running cluster. No keys may exist there under --prefix.
+
+The file - is stdin. A backup from stdin or a pipe is first copied to the temporary directory (TMPDIR).
+
+Examples:
+  balsa snapshot restore backup.balsa --id n1 --data ./data/n1
+  balsa serve --id n1 --data ./data/n1
+
+  balsa snapshot restore backup.balsa --into http://127.0.0.1:8091 --prefix restored/`;
+
+const exportHelp = `
+Prints one line of JSON per key, all as of one revision. Bytes that are not UTF-8 are in keyBase64 and valueBase64.
+If stdout is an empty file, it is made readable only by its owner.
+
+Example:
+  balsa export config/ > config.jsonl`;
+
+const importHelp = `
+The format is detected from the content:
+  - what balsa export prints: one JSON object per line, with key and value (or keyBase64 and valueBase64)
+  - such objects indented or in an array, or one object of names and values
+  - the output of etcdctl get -w json, or of consul kv export
+  - a .env file
+
+Lines of JSON may have any total size. The other formats are limited to 64 MiB, and are validated before anything is stored.
+Existing keys get the new value. Keys that had a lease are left out, because nothing would renew it.
+
+Examples:
+  balsa import config.jsonl
+  balsa import .env
+  etcdctl get "" --prefix -w json | balsa import
+  balsa export --endpoints http://old:8091 | balsa import --endpoints http://new:8091`;
+
+/** `exit` is given the code of the command that runs. */
+export function addBackupCommands(program: Command, exit: { code: number }): void {
+  const snapshot = program.command("snapshot").description("back up a cluster, and restore it").exitOverride();
+  const actionOf = (name: SnapshotCommandName, command: Command) => async (): Promise<void> => {
+    const { runSnapshotCommand } = await import("./snapshot-command.ts");
+    exit.code = await runSnapshotCommand(name, command.args[0] ?? "", command.opts());
+  };
+  const save = snapshot.command("save <file>").description("write a backup of a cluster to a file");
+  save.addOption(new Option("--with-tokens", "include tokens: their names, rights and hashes, no secrets"));
+  const data = new Option("--data <directory>", "read the directory of a stopped node instead of asking the cluster");
+  save.addOption(data.conflicts(["endpoints", "level"]));
+  addSettings(save.addOption(levelOption()).addOption(outputOption()), clientSettings)
+    .addHelpText("after", saveHelp)
+    .action(actionOf("save", save));
+  const inspect = snapshot.command("inspect <file>").description("verify a backup, and print its revision and size");
+  inspect
+    .addOption(outputOption())
+    .exitOverride()
+    .allowExcessArguments(false)
+    .addHelpText("after", inspectHelp)
+    .action(actionOf("inspect", inspect));
+  const restore = snapshot.command("restore <file>").description("start a new cluster from a backup");
+  restore
+    .addOption(new Option("--into <url>", "put the keys into the running cluster of the node at this URL"))
+    .addOption(new Option("--prefix <prefix>", "with --into: add this in front of every key"))
+    .addOption(new Option("--with-tokens", "let the tokens of the backup be valid in the new cluster"))
+    .addOption(outputOption());
+  addSettings(restore, [...restoreSettings, ...accessSettings])
+    .addHelpText("after", restoreHelp)
+    .action(actionOf("restore", restore));
+
+  const exporting = program.command("export [prefix]").description("print keys and values as lines of JSON");
+  addSettings(exporting, clientSettings)
+    .addHelpText("after", exportHelp)
+    .action(async (prefix: string | undefined) => {
+      const { runExport } = await import("../import/copy-command.ts");
+      exit.code = await runExport(prefix ?? "", exporting.opts());
+    });
+  const importing = program
+    .command("import [file]")
+    .description("store keys from JSON, etcd, Consul or .env; by default from stdin");
+  addSettings(importing.addOption(outputOption()), clientSettings)
+    .addHelpText("after", importHelp)
+    .action(async (file: string | undefined) => {
+      const { runImport } = await import("../import/copy-command.ts");
+      exit.code = await runImport(file, importing.opts());
+    });
+}

@@ -1,0 +1,118 @@
+/**
+ * @module
+ * Backups and exports that go to or come from stdin, stdout and pipes.
+ */
+
+import { randomBytes } from "node:crypto";
+import { constants, createReadStream, fchmodSync, fstatSync, fsyncSync, statSync } from "node:fs";
+import { type FileHandle, open, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { isatty } from "node:tty";
+import { StorageError } from "../../../base/errors/balsa-error.ts";
+import { messageOf } from "../../../base/errors/caught.ts";
+import type { BackupTarget } from "../../../cluster/backup/save-backup.ts";
+import { copyBackup } from "../../../storage/backup/backup-file.ts";
+import { openModeWarning } from "../../../storage/backup/open-mode.ts";
+import type { BackupInput } from "../../../storage/backup/source.ts";
+import { claimStdin, descriptorOf, followLinks, isStdin, isStream } from "../args/file-name.ts";
+import { UsageError } from "../args/resolve.ts";
+import { tell } from "../io/open-client.ts";
+import { writeStdoutOrFail } from "../io/stdout.ts";
+
+const chunkBytes = 64 * 1024;
+
+export function isStdout(path: string): boolean {
+  return path === "-" || descriptorOf(path) === 1;
+}
+
+/**
+ * With `balsa export > file`, the shell creates the file, usually readable by all. An empty file is made private before any
+ * data is written. One that has content keeps its mode, and gets a warning.
+ */
+export function makePrivate(fd: number, name: string): void {
+  const stats = fstatSync(fd);
+  if (stats.isFile() && stats.size === 0) {
+    try {
+      fchmodSync(fd, stats.mode & 0o700);
+    } catch {
+      // The file belongs to another user, or its file system has no modes: the warning below reports that.
+    }
+  }
+  tell(openModeWarning(name, fstatSync(fd)) ?? undefined);
+}
+
+/** Calls `save` with the file behind all links, or with a stream for stdout, a pipe or a device. */
+export async function withBackupTarget(path: string, save: (target: BackupTarget) => Promise<number>): Promise<number> {
+  const saveTo = async (fd: number, write: (chunk: Uint8Array) => Promise<void>): Promise<number> => {
+    requireExclusive(fd);
+    makePrivate(fd, "the backup's file");
+    const sync = (): void => (fstatSync(fd).isFile() ? fsyncSync(fd) : undefined);
+    return await save({ write, sync });
+  };
+  if (isStdout(path)) return await saveTo(process.stdout.fd, writeStdoutOrFail);
+  if (!isStream(path) && statSync(path, { throwIfNoEntry: false })?.isCharacterDevice() !== true)
+    return await save(followLinks(path));
+  const file = await open(path, constants.O_WRONLY | constants.O_APPEND);
+  try {
+    return await saveTo(file.fd, (chunk) => file.writeFile(chunk).catch(failedWrite(path)));
+  } finally {
+    await file.close();
+  }
+}
+
+/** Throws a UsageError if the backup would be mixed with other bytes, which makes it impossible to restore. */
+function requireExclusive(fd: number): void {
+  if (isatty(fd)) throw new UsageError("a backup is not written to a terminal: redirect it, or name a file");
+  const [target, stderr] = [fstatSync(fd), fstatSync(process.stderr.fd)];
+  // Some systems give all pipes the inode 0.
+  if (!target.isCharacterDevice() && target.ino !== 0 && target.ino === stderr.ino && target.dev === stderr.dev)
+    throw new UsageError("stderr goes to the same place as the backup, and would damage it: remove 2>&1");
+  if (target.isFile() && target.size > 0)
+    throw new UsageError("a backup cannot be appended to a file that has content: redirect with >, or name the file");
+}
+
+/** For one pass over the backup. */
+export function backupInputOf(path: string): BackupInput {
+  if (!isStdin(path)) return isStream(path) ? { name: path, read: () => createReadStream(path) } : path;
+  if (process.stdin.isTTY) throw new UsageError("a backup is not read from a terminal: redirect it, or name a file");
+  claimStdin("the backup");
+  return { name: "stdin", read: () => process.stdin };
+}
+
+/**
+ * For several passes. A stream is copied to a private temporary file. Its name is removed at once, so no data stays behind
+ * however the process ends.
+ */
+export async function withRereadableBackup<Result>(
+  path: string,
+  use: (input: BackupInput) => Promise<Result>,
+): Promise<Result> {
+  const input = backupInputOf(path);
+  if (typeof input === "string") return await use(input);
+  const temporary = join(tmpdir(), `balsa-${randomBytes(8).toString("hex")}`);
+  const fail = failedWrite(`a copy of ${input.name} in ${tmpdir()} (TMPDIR selects another directory)`);
+  const file = await open(temporary, "wx+", 0o600).catch(fail);
+  try {
+    await rm(temporary);
+    const { bytes } = await copyBackup(input, (chunk) => file.writeFile(chunk).catch(fail));
+    return await use({ name: input.name, size: bytes, read: () => chunksOf(file) });
+  } finally {
+    await file.close();
+  }
+}
+
+async function* chunksOf(file: FileHandle): AsyncGenerator<Uint8Array, void, void> {
+  for (let position = 0; ; ) {
+    const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(chunkBytes), 0, chunkBytes, position);
+    if (bytesRead === 0) return;
+    position += bytesRead;
+    yield buffer.subarray(0, bytesRead);
+  }
+}
+
+function failedWrite(name: string): (cause: unknown) => never {
+  return (cause) => {
+    throw new StorageError(`cannot write ${name}: ${messageOf(cause)}`, { cause });
+  };
+}

@@ -1,0 +1,80 @@
+/**
+ * @module
+ * `balsa snapshot restore --into`: the keys of a backup, put into a running cluster.
+ */
+
+import { textOf } from "../../../client/support/bytes.ts";
+import { BackupFormatError, readBackup } from "../../../storage/backup/backup-file.ts";
+import type { BackupInput } from "../../../storage/backup/source.ts";
+import type { Flags } from "../args/resolve.ts";
+import { KeyLoader } from "../import/key-loader.ts";
+import { outputOf, tell, withClient } from "../io/open-client.ts";
+import { printFields, showShare } from "./backup-print.ts";
+
+/**
+ * Verifies the whole file first. Nothing may be under the prefix, so that nothing is overwritten, and what was begun can be
+ * deleted with it. A key that had a lease gets the time to live of that, for itself.
+ */
+export async function restoreInto(input: BackupInput, flags: Flags, prefix: string): Promise<number> {
+  return await withClient(flags, true, async (client, progress) => {
+    const waiting = progress.text;
+    const ttls = new Map<number, number>();
+    const { revision, keys } = await readBackup(input, (block, file) => {
+      showShare(progress, input, file);
+      if (block.kind === "leases") for (const { leaseId, ttlMs } of block.leases) ttls.set(leaseId, ttlMs);
+    });
+    progress.text = waiting;
+    const { items } = await client.keysPage({ prefix }, { limit: 1 });
+    const [found] = items;
+    if (found !== undefined) {
+      const where = prefix === "" ? "the cluster is not empty" : `there are keys under ${JSON.stringify(prefix)}`;
+      const advice = "name a --prefix under which there are none";
+      tell(`nothing was written: ${where}, as ${JSON.stringify(shownKey(found.key))}; ${advice}`);
+      return 1;
+    }
+    const loader = new KeyLoader(client, { onlyAbsent: true });
+    try {
+      await load(input, loader, { start: Buffer.from(prefix), ttls }, () => {
+        progress.text = `putting keys: ${loader.loaded} of ${keys}`;
+      });
+    } catch (cause) {
+      tell(`ended after ${loader.loaded} of ${keys} keys; balsa del --prefix removes them`);
+      throw cause;
+    }
+    printFields(outputOf(flags), { keys: loader.loaded, prefix, revision });
+    return 0;
+  });
+}
+
+interface Placing {
+  /** Stands in front of every key. */
+  readonly start: Uint8Array;
+  /** Times to live, by the lease in the backup. */
+  readonly ttls: ReadonlyMap<number, number>;
+}
+
+async function load(
+  input: BackupInput,
+  loader: KeyLoader,
+  { start, ttls }: Placing,
+  onBlock: () => void,
+): Promise<void> {
+  await readBackup(input, async (block) => {
+    if (block.kind !== "keys") return;
+    for (const { key, value, leaseId } of block.keys) {
+      const ttlMs = leaseId === 0 ? undefined : ttls.get(leaseId);
+      if (leaseId !== 0 && ttlMs === undefined) throw new BackupFormatError(input, "is damaged: it lacks a lease");
+      await loader.add({ key: Buffer.concat([start, key]), value, ttlMs });
+    }
+    onBlock();
+  });
+  await loader.flush();
+}
+
+function shownKey(key: Uint8Array): string {
+  try {
+    return textOf(key);
+  } catch {
+    return Buffer.from(key).toString("latin1");
+  }
+}

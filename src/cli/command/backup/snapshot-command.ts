@@ -1,0 +1,184 @@
+/**
+ * @module
+ * `balsa snapshot save|inspect|restore`.
+ */
+
+import { statSync } from "node:fs";
+import { isNodeId } from "../../../base/address/node-id.ts";
+import { StorageError } from "../../../base/errors/balsa-error.ts";
+import { isError } from "../../../base/errors/caught.ts";
+import type { BackupTarget } from "../../../cluster/backup/save-backup.ts";
+import { withProgress } from "../../../cluster/launch/progress.ts";
+import { BackupFormatError, readBackup, type WholeBackup } from "../../../storage/backup/backup-file.ts";
+import { openModeWarning } from "../../../storage/backup/open-mode.ts";
+import { readSettings } from "../args/config-file.ts";
+import { isStream } from "../args/file-name.ts";
+import { type Flags, UsageError } from "../args/resolve.ts";
+import { restoreSettings } from "../args/settings.ts";
+import { levelOf, outputOf, type Progress, tell, textFlag, untilInterrupted, withClient } from "../io/open-client.ts";
+import { StdoutFailure } from "../io/stdout.ts";
+import { fieldsOf, lineOf, printFields, showShare, sizeOf } from "./backup-print.ts";
+import type { SnapshotCommandName } from "./backup-program.ts";
+import { backupInputOf, isStdout, withBackupTarget, withRereadableBackup } from "./backup-stream.ts";
+import { restoreInto } from "./restore-into.ts";
+
+const clockSkewMsMax = 60_000;
+
+/** Gives the exit code: 0, or 1 when it failed. Throws a UsageError for wrong usage. */
+export async function runSnapshotCommand(name: SnapshotCommandName, file: string, flags: Flags): Promise<number> {
+  if (file === "") throw new UsageError("the name of the file is empty");
+  try {
+    switch (name) {
+      case "save":
+        return await withBackupTarget(file, (target) => save(file, target, flags));
+      case "inspect":
+        return warnIfOpen(file, await inspect(file, flags));
+      case "restore":
+        return warnIfOpen(file, await restore(file, flags));
+    }
+  } catch (cause) {
+    if (cause instanceof StdoutFailure) return 1;
+    const why = whyOf(cause);
+    if (why === undefined) throw cause;
+    tell(why);
+    return 1;
+  }
+}
+
+async function save(path: string, target: BackupTarget, flags: Flags): Promise<number> {
+  const withTokens = flags["withTokens"] === true;
+  // Only the flag counts: BALSA_DATA or a config file may describe a node that runs.
+  const data = textFlag(flags, "data");
+  if (data === "") throw new UsageError("--data is empty");
+  if (data === undefined) {
+    return await withClient(flags, false, async (client, progress) => {
+      const { saveBackup } = await import("../../../cluster/backup/save-backup.ts");
+      // A stream leaves nothing to clean up, and its reader may block a write: a signal ends the process at once.
+      const signal = typeof target === "string" ? untilInterrupted() : undefined;
+      return await saveAndPrint({ path, target, signal }, flags, progress, (onBytes) =>
+        saveBackup(target, () => client.snapshot({ signal, level: levelOf(flags), tokens: withTokens }), onBytes),
+      );
+    });
+  }
+  const { saveOfflineBackup } = await import("../../../cluster/backup/offline-backup.ts");
+  const progress = { text: `reading ${data}` };
+  const signal = untilInterrupted();
+  const write: WriteBackup = async (onBytes) => {
+    const saved = await saveOfflineBackup({ data, path: target, withTokens, onBytes, signal });
+    if (saved.loss !== null) tell(`the backup may lack writes that this node acknowledged: ${saved.loss}`);
+    return saved;
+  };
+  return await withProgress(
+    () => progress.text,
+    () => saveAndPrint({ path, target, signal }, flags, progress, write),
+  );
+}
+
+type WriteBackup = (onBytes: (bytes: number) => void) => Promise<WholeBackup>;
+
+interface Saving {
+  /** As it was typed. */
+  readonly path: string;
+  readonly target: BackupTarget;
+  readonly signal: AbortSignal | undefined;
+}
+
+/** Ctrl-C leaves no part of a file behind. */
+async function saveAndPrint(
+  { path, target, signal }: Saving,
+  flags: Flags,
+  progress: Progress,
+  write: WriteBackup,
+): Promise<number> {
+  try {
+    const saved = await write((bytes) => {
+      progress.text = `saving ${path}: ${sizeOf(bytes)}`;
+    });
+    if (!isStdout(path)) printFields(outputOf(flags), fieldsOf(saved));
+    else if (outputOf(flags) === "json") process.stderr.write(`${JSON.stringify(fieldsOf(saved))}\n`);
+    else tell(lineOf(fieldsOf(saved)));
+    return 0;
+  } catch (cause) {
+    if (signal?.aborted !== true) throw cause;
+    tell(`interrupted: ${typeof target === "string" ? "nothing was saved" : "the backup is incomplete"}`);
+    return 1;
+  }
+}
+
+async function inspect(path: string, flags: Flags): Promise<number> {
+  const progress = { text: `reading ${path}` };
+  const input = backupInputOf(path);
+  const read = (): Promise<WholeBackup> => readBackup(input, (_, file) => showShare(progress, input, file));
+  printFields(outputOf(flags), fieldsOf(await withProgress(() => progress.text, read)));
+  return 0;
+}
+
+async function restore(path: string, flags: Flags): Promise<number> {
+  const [into, prefix] = [textFlag(flags, "into"), textFlag(flags, "prefix")];
+  const progress = { text: `reading ${path}` };
+  if (into !== undefined) {
+    if (flags["data"] !== undefined || flags["id"] !== undefined)
+      throw new UsageError("--into cannot be used with --data or --id, because that cluster is running already");
+    if (flags["withTokens"] !== undefined)
+      throw new UsageError("--with-tokens cannot be used with --into: tokens belong to a cluster");
+    return await withRereadableBackup(path, (input) =>
+      restoreInto(input, { ...flags, endpoints: [into] }, prefix ?? ""),
+    );
+  }
+  if (prefix !== undefined)
+    throw new UsageError("--prefix works only with --into; a new cluster keeps the keys as they are");
+  const settings = readSettings(restoreSettings, flags);
+  const [nodeId = "", data = ""] = restoreSettings.map((setting) => settings.requiredText(setting));
+  if (!isNodeId(nodeId))
+    throw new UsageError(`--id: ${JSON.stringify(nodeId)} is not 1 to 64 letters, digits, dots, dashes or underscores`);
+  const { restoreCluster } = await import("../../../cluster/offline/restore.ts");
+  const restored = await withProgress(
+    () => progress.text,
+    () =>
+      withRereadableBackup(path, (backup) =>
+        restoreCluster({
+          ...{ backup, data, nodeId, withTokens: flags["withTokens"] === true },
+          onRead: (file) => showShare(progress, backup, file),
+          onVerified: () => {
+            progress.text = `${path} is whole; writing ${data}`;
+          },
+        }),
+      ),
+  );
+  const { newClusterId, newRevision, keys, leases } = restored;
+  printFields(outputOf(flags), { clusterId: newClusterId, revision: newRevision, keys, leases });
+  tell(clockWarning(restored));
+  tell(tokenWarning(restored.tokens, flags["withTokens"] === true, data));
+  tell(`${data} is the first node of a new cluster. Start it: balsa serve --id ${nodeId} --data ${data}`);
+  return 0;
+}
+
+/** Not an error: the clock of the node that made the backup may be the wrong one. */
+function clockWarning({ time }: WholeBackup): string | undefined {
+  if (!(Date.parse(time) > Date.now() + clockSkewMsMax)) return undefined;
+  return (
+    `the backup was made at ${time}, but this machine's clock shows ${new Date().toISOString()}. If this clock is behind, ` +
+    "set it and restore again: the new cluster may repeat revisions of an earlier one"
+  );
+}
+
+function tokenWarning(tokens: number, withTokens: boolean, data: string): string | undefined {
+  if (!withTokens) return tokens === 0 ? undefined : "the backup's tokens were left out; --with-tokens restores them";
+  if (tokens > 0) return undefined;
+  return (
+    "the backup holds no tokens (save it with --with-tokens, or schedule it with --backup-tokens), so the node cannot start " +
+    `with --tokens required. Start it with --tokens accepted, and run balsa token create NAME --admin --data ${data}`
+  );
+}
+
+/** Returns `code`. A command that failed prints only its error. */
+function warnIfOpen(path: string, code: number): number {
+  if (code === 0 && !isStream(path)) tell(openModeWarning(`the backup ${path}`, statSync(path)) ?? undefined);
+  return code;
+}
+
+/** Of what may befall files. Undefined for what nobody expects. */
+function whyOf(cause: unknown): string | undefined {
+  if (cause instanceof BackupFormatError || cause instanceof StorageError) return cause.message;
+  return isError(cause) && "syscall" in cause ? cause.message : undefined;
+}

@@ -1,0 +1,83 @@
+/**
+ * @module
+ * What a shell can complete, read from the same definitions as the help.
+ */
+
+import type { Command, Option } from "commander";
+import { flagOf } from "../args/setting.ts";
+import { everySetting } from "../args/settings.ts";
+import { bashScript } from "./bash.ts";
+import { fishScript } from "./fish.ts";
+import { zshScript } from "./zsh.ts";
+
+export type Shell = "bash" | "zsh" | "fish";
+
+export interface CompletedCommand {
+  /** As it is typed after `balsa`: `lease grant`; empty for `balsa` itself. */
+  readonly path: string;
+  readonly description: string;
+  readonly options: readonly CompletedOption[];
+  /** The commands below it, or the values that its argument may have. */
+  readonly commands: readonly { readonly name: string; readonly description: string }[];
+  /** Whether a command to run may follow `--`. */
+  readonly runs: boolean;
+}
+
+export interface CompletedOption {
+  readonly long: string;
+  readonly short: string | undefined;
+  readonly description: string;
+  readonly takesValue: boolean;
+  readonly choices: readonly string[];
+  /** Whether its value is a file or a directory. */
+  readonly isPath: boolean;
+}
+
+const scripts: Readonly<Record<Shell, (commands: readonly CompletedCommand[]) => string>> = {
+  bash: bashScript,
+  zsh: zshScript,
+  fish: fishScript,
+};
+
+export function completionScript(program: Command, shell: Shell): string {
+  return scripts[shell](completedCommands(program, ""));
+}
+
+function completedCommands(command: Command, path: string): readonly CompletedCommand[] {
+  const named = command.commands.map((below) => ({ name: below.name(), description: below.description() }));
+  const choices = command.registeredArguments.flatMap(({ argChoices }) => argChoices ?? []);
+  const values = choices.map((name) => ({ name, description: "" }));
+  const own: CompletedCommand = {
+    path,
+    description: command.description(),
+    options: [...command.options.flatMap(completedOption), help],
+    commands: path === "" ? [...named, { name: "help", description: "explain a command" }] : [...named, ...values],
+    runs: command.usage().includes("[-- command…]"),
+  };
+  return [own, ...command.commands.flatMap((below) => completedCommands(below, `${path} ${below.name()}`.trim()))];
+}
+
+const help: CompletedOption = {
+  long: "--help",
+  short: "-h",
+  description: "explain the command",
+  takesValue: false,
+  choices: [],
+  isPath: false,
+};
+
+function completedOption(option: Option): readonly CompletedOption[] {
+  const { long, short, required, flags, argChoices } = option;
+  if (typeof long !== "string") return [];
+  const setting = everySetting.find((candidate) => flagOf(candidate) === long);
+  const completed: CompletedOption = {
+    long,
+    short: typeof short === "string" ? short : undefined,
+    // The variable and the default are for those who read the help.
+    description: option.description.replace(/ \(BALSA_.*$/, ""),
+    takesValue: required,
+    choices: argChoices ?? setting?.choices ?? [],
+    isPath: /<(directory|file)/.test(flags),
+  };
+  return [completed];
+}

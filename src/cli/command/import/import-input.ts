@@ -1,0 +1,61 @@
+/**
+ * @module
+ * Detects the format of an import from its first line, and reads its keys.
+ */
+
+import { isUtf8 } from "node:buffer";
+import { firstWords } from "../../../storage/backup/format.ts";
+import { itemsOfEnv } from "./import-env.ts";
+import { itemsOfJson, type Warn } from "./import-json.ts";
+import {
+  ImportError,
+  type ImportedItem,
+  importBytesMax,
+  isFields,
+  itemOfLine,
+  linesIn,
+  tooLarge,
+} from "./import-line.ts";
+
+/**
+ * Lines of JSON are streamed, and `position.line` follows them. Every other format is read whole and validated before its
+ * first key is yielded, and `position.line` stays 0. Throws an ImportError.
+ */
+export async function* readImport(
+  chunks: AsyncIterable<Uint8Array>,
+  position: { line: number },
+  warn: Warn,
+): AsyncGenerator<ImportedItem, void, void> {
+  let format: "lines" | "whole" | undefined;
+  let [number, bytes, text] = [0, 0, ""];
+  for await (const line of linesIn(chunks)) {
+    number += 1;
+    format ??= formatOf(line);
+    if (format === "lines") {
+      position.line = number;
+      const item = itemOfLine(line);
+      if (item !== undefined) yield item;
+      continue;
+    }
+    bytes += line.byteLength + 1;
+    if (bytes > importBytesMax) throw tooLarge("this format is read whole, and the input");
+    if (!isUtf8(line)) throw new ImportError(`line ${number} is not UTF-8: save the file as UTF-8`);
+    // Files that were concatenated have a byte-order mark each.
+    text += `${line.toString().replace(/^\ufeff/, "")}\n`;
+  }
+  if (format === "whole") yield* /^\s*[[{]/.test(text) ? itemsOfJson(text, warn) : itemsOfEnv(text, warn);
+}
+
+/** Undefined for an empty line. */
+function formatOf(line: Buffer): "lines" | "whole" | undefined {
+  if (line[0] === 0x1f && line[1] === 0x8b) throw new ImportError("it is compressed: unpack it first, with gunzip");
+  const text = line.toString().trim();
+  if (text.startsWith(firstWords)) throw new ImportError("it is a backup: use balsa snapshot restore --into");
+  if (text === "") return undefined;
+  try {
+    const value: unknown = JSON.parse(text);
+    return isFields(value) && ("key" in value || "keyBase64" in value) ? "lines" : "whole";
+  } catch {
+    return /^\{\s*"key(Base64)?".*\}$/.test(text) ? "lines" : "whole";
+  }
+}

@@ -1,0 +1,149 @@
+/**
+ * @module
+ * What `balsa import` reads, line by line.
+ */
+
+import { isUtf8 } from "node:buffer";
+import { parseJsonText } from "../../../base/json/parse.ts";
+import { quoteNumbers } from "../../../base/json/scan.ts";
+import { wideEncodingOf } from "../../../base/json/text.ts";
+import { bytesOf } from "../../../client/support/bytes.ts";
+import type { LoadedKey } from "./key-loader.ts";
+
+/** Says what is wrong with the input. */
+export class ImportError extends Error {}
+
+export interface ImportedItem extends LoadedKey {
+  /** Whether it went with a lease where it comes from. */
+  readonly hadLease: boolean;
+}
+
+/** For one line, and for a format that is read whole. More than the largest value takes as JSON. */
+export const importBytesMax: number = 64 * 1024 * 1024;
+const lineEnd = 10;
+
+export function tooLarge(what: string): ImportError {
+  return new ImportError(
+    `${what} is larger than ${importBytesMax / 2 ** 20} MiB: split it, or convert it to one line of JSON per key`,
+  );
+}
+
+/** UTF-16, as PowerShell saves what a program prints, becomes UTF-8; other bytes stay as they are. */
+async function* inUtf8(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
+  let decoder: Decoder | null | undefined;
+  // A pipe may deliver the two bytes that show the encoding one by one.
+  let head: Uint8Array = new Uint8Array();
+  for await (let chunk of chunks) {
+    if (decoder === undefined) {
+      head = Buffer.concat([head, chunk]);
+      if (head.byteLength < 2) continue;
+      const encoding = wideEncodingOf(head);
+      decoder = encoding === undefined ? null : new TextDecoder(encoding, { fatal: true });
+      chunk = head;
+    }
+    yield decoder === null ? chunk : decodeWide(decoder, chunk);
+  }
+  if (decoder !== null) yield decoder === undefined ? head : decodeWide(decoder);
+}
+
+type Decoder = InstanceType<typeof TextDecoder>;
+
+/** Without a chunk, it checks the end of the input. */
+function decodeWide(decoder: Decoder, chunk?: Uint8Array): Uint8Array {
+  try {
+    return Buffer.from(decoder.decode(chunk, { stream: chunk !== undefined }));
+  } catch {
+    throw new ImportError("it looks like UTF-16, but holds half a character");
+  }
+}
+
+/** Without their ends; the last one may lack its end. Throws an ImportError. */
+export async function* linesIn(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer, void, void> {
+  let begun: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of inUtf8(chunks)) {
+    let rest = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.byteLength);
+    for (let end = rest.indexOf(lineEnd); end >= 0; end = rest.indexOf(lineEnd)) {
+      yield Buffer.concat([...begun, rest.subarray(0, end)]);
+      rest = rest.subarray(end + 1);
+      begun = [];
+      bytes = 0;
+    }
+    begun.push(rest);
+    bytes += rest.byteLength;
+    if (bytes > importBytesMax) throw tooLarge("a line");
+  }
+  if (bytes > 0) yield Buffer.concat(begun);
+}
+
+/** What `balsa export` prints and `GET /keys` has beside them. */
+const ignored = ["createRevision", "modRevision", "version", "lease"];
+export const itemFields: readonly string[] = ["key", "keyBase64", "value", "valueBase64", ...ignored];
+
+export type Fields = Readonly<Record<string, unknown>>;
+
+export function isFields(value: unknown): value is Fields {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+/** Undefined for an empty line. Throws an ImportError. */
+export function itemOfLine(line: Buffer): ImportedItem | undefined {
+  if (!isUtf8(line)) throw new ImportError("it is not UTF-8");
+  const text = line.toString().replace(/^\ufeff/, "");
+  if (text.trim() === "") return undefined;
+  const parsed = parseJsonText(text);
+  if (parsed.kind === "fault") throw new ImportError(`not JSON, ${parsed.why.replace(/^line 1, /, "")}`);
+  const { value } = parsed;
+  const hasNumber = isFields(value) && (typeof value["key"] === "number" || typeof value["value"] === "number");
+  return itemOf(hasNumber ? JSON.parse(quoteNumbers(text)) : value);
+}
+
+/** Reads an object as `balsa export` prints it. Throws an ImportError. */
+export function itemOf(value: unknown): ImportedItem {
+  const fields = knownFields(value, itemFields);
+  const { lease } = fields;
+  const key = requireKey(bytesIn(fields, "key"));
+  return { key, value: bytesIn(fields, "value"), hadLease: lease !== undefined && lease !== null };
+}
+
+export function knownFields(value: unknown, known: readonly string[]): Fields {
+  if (!isFields(value)) throw new ImportError('not a JSON object, as {"key":"a","value":"1"}');
+  const unknown = Object.keys(value).find((name) => !known.includes(name));
+  if (unknown !== undefined) throw new ImportError(`the field ${JSON.stringify(unknown)} is unknown here`);
+  return value;
+}
+
+export function requireKey(key: Uint8Array): Uint8Array {
+  if (key.byteLength === 0) throw new ImportError("the key is empty");
+  return key;
+}
+
+function bytesIn(fields: Fields, name: "key" | "value"): Uint8Array {
+  const [text, base64] = [fields[name], fields[`${name}Base64`]];
+  if (text !== undefined && base64 !== undefined) throw new ImportError(`${name} and ${name}Base64 exclude each other`);
+  if (base64 !== undefined) return decodeBase64(base64, `${name}Base64`);
+  if (text === undefined) throw new ImportError(`it has no ${name}, which is a text, or ${name}Base64`);
+  return scalarBytes(text, `the ${name}`);
+}
+
+/** Numbers arrive as strings, from `quoteNumbers`. */
+export function scalarBytes(value: unknown, name: string): Uint8Array {
+  if (typeof value === "string" && /\p{Surrogate}/u.test(value))
+    throw new ImportError(`${name} has half of a surrogate pair, which UTF-8 cannot store`);
+  if (typeof value === "string" || typeof value === "boolean") return bytesOf(String(value));
+  if (value === null)
+    throw new ImportError(`${name} is null, which could mean empty or absent: write "", or remove it`);
+  throw new ImportError(
+    `${name} is nested, which could mean one JSON value or several keys: write it as a string, or flatten it`,
+  );
+}
+
+export function isBase64(text: unknown): text is string {
+  // Decoding skips invalid characters.
+  return typeof text === "string" && Buffer.from(text, "base64").toString("base64") === text;
+}
+
+export function decodeBase64(text: unknown, name: string): Uint8Array {
+  if (!isBase64(text)) throw new ImportError(`${name} is not base64`);
+  return Buffer.from(text, "base64");
+}

@@ -1,0 +1,58 @@
+/**
+ * @module
+ * What the command line adds for those who may have meant something else: about endpoints, keys and values.
+ */
+
+import { existsSync } from "node:fs";
+import type { BalsaError } from "../../../base/errors/balsa-error.ts";
+import type { Flags } from "../args/resolve.ts";
+
+/** A sentence, or undefined when there is nothing to add to the error. */
+export function adviceOn(error: BalsaError, endpoints: readonly URL[], flags: Flags): string | undefined {
+  if (error.code === "UNAUTHENTICATED") return adviceOnToken(flags);
+  // What is wrong with an origin, the node has said.
+  if (error.code === "FORBIDDEN" && flags["origin"] === undefined)
+    return "balsa token list shows what each token may do";
+  if (error.code === "UNREACHABLE" || error.code === "CONNECTION_LOST")
+    return adviceOnConnection(error, endpoints, flags);
+  return undefined;
+}
+
+function adviceOnToken(flags: Flags): string {
+  const isGiven = [flags["tokenFile"], process.env["BALSA_TOKEN"], process.env["BALSA_TOKEN_FILE"]].some(Boolean);
+  return isGiven
+    ? "the token may have expired or be revoked: balsa token create makes another"
+    : "--token-file names a file with a token, and the variable BALSA_TOKEN can hold one";
+}
+
+function adviceOnConnection({ message }: BalsaError, endpoints: readonly URL[], flags: Flags): string | undefined {
+  if (message.includes("Parse Error")) {
+    return "what answers there does not speak HTTP; use the --http address of a node, not its --raft address";
+  }
+  if (message.includes("authority that is not trusted")) return "--tls-ca names the file with that authority: ca.crt";
+  if (["speaks", "certificate of", "a proxy responded"].some((words) => message.includes(words))) return undefined;
+  if (message.includes("socket hang up") && endpoints.some(({ protocol }) => protocol === "http:"))
+    return "if that node takes connections with TLS only, its endpoint begins with https://";
+  const portless = endpoints.find(({ port }) => port === "");
+  if (portless !== undefined) {
+    const port = portless.protocol === "https:" ? 443 : 80;
+    return `${portless.host} has no port, so ${port} was asked; nodes listen at 8091 by default`;
+  }
+  if (flags["endpoints"] !== undefined || process.env["BALSA_ENDPOINTS"] !== undefined) return undefined;
+  return "is a node running? balsa cluster starts three here; --endpoints host:port names others";
+}
+
+/** For who typed a pattern, as other stores and shells take it; undefined for any other key. */
+export function adviceOnPattern(key: string): string | undefined {
+  if (!/[*?]$/.test(key)) return undefined;
+  const prefix = key.replace(/[*?]+$/, "");
+  return `${JSON.stringify(key)} is taken as a key, not as a pattern; ${JSON.stringify(prefix)} is the prefix`;
+}
+
+/** For who means stdin or a file by a value, as consul takes it; undefined for any other value. */
+export function adviceOnValue(value: string): string | undefined {
+  if (value === "-") return 'the value is "-" itself; leave it out to read the value from stdin';
+  const file = value.slice(1);
+  if (!value.startsWith("@") || !existsSync(file)) return undefined;
+  return `the value is ${JSON.stringify(value)} itself; to put what the file holds: balsa put <key> < ${file}`;
+}

@@ -1,0 +1,69 @@
+/**
+ * @module
+ * How a command reaches nodes with TLS, and who it says it is: certificates and a token, from files as people save them.
+ */
+
+import { StartError } from "../../../base/errors/balsa-error.ts";
+import { messageOf } from "../../../base/errors/caught.ts";
+import { fileErrorReason, shownPath } from "../../../base/errors/secret.ts";
+import { isToken, tokenTextIn } from "../../../base/tls/token-file.ts";
+import type { TlsOptions } from "../../../client/support/tls-options.ts";
+import { isStream, readSmallFile } from "../args/file-name.ts";
+import { type Flags, type Settings, UsageError, variableValue } from "../args/resolve.ts";
+import { pemSourceOf } from "../args/tls-flags.ts";
+import { tokenVariable } from "../args/variables.ts";
+
+/** Undefined when none of the settings is given. Throws a UsageError for files that cannot be used. */
+export async function tlsOf(settings: Settings): Promise<TlsOptions | undefined> {
+  const [ca, cert, key] = [settings.text("tls-ca"), settings.text("tls-cert"), settings.text("tls-key")];
+  if (cert === undefined && key !== undefined)
+    throw new UsageError("--tls-key needs --tls-cert: the certificate of the key");
+  if (ca === undefined && cert === undefined) return undefined;
+  const trusted = ca === undefined ? {} : { ca: await authoritiesIn(ca) };
+  if (cert === undefined) return trusted;
+  const files = { cert: pemSourceOf(cert, "--tls-cert"), key: pemSourceOf(key ?? cert, "--tls-key") };
+  const { inspectCredentials } = await import("../../../base/tls/credentials.ts");
+  try {
+    const { credentials, fault } = await inspectCredentials(files, ["client"]);
+    // Only a warning: nodes serve a client without a valid certificate, too.
+    if (fault !== undefined) process.stderr.write(`balsa: ${fault}\n`);
+    return { ...trusted, ...credentials };
+  } catch (cause) {
+    throw cause instanceof StartError ? new UsageError(cause.message) : cause;
+  }
+}
+
+async function authoritiesIn(path: string): Promise<string> {
+  const { readPem } = await import("../../../base/tls/pem.ts");
+  const { certificates } = readFrom("--tls-ca", path, readPem);
+  if (certificates.length === 0) throw new UsageError(`--tls-ca: ${path} holds no certificate`);
+  return certificates.map(String).join("");
+}
+
+/** The flag first, then the variable with the token itself, then the file that a variable or the config file names. */
+export function tokenOf(flags: Flags, settings: Settings): { readonly token?: string; readonly path?: string } {
+  const typed = variableValue(process.env[tokenVariable], "string") ?? "";
+  if (flags["tokenFile"] === undefined && typed !== "") return { token: checked(typed, tokenVariable) };
+  const path = settings.text("token-file");
+  if (path === undefined) return {};
+  const token = checked(readFrom("--token-file", path, tokenTextIn), `--token-file: ${path}`);
+  // A stream cannot be read again.
+  return isStream(path) ? { token } : { token, path };
+}
+
+/** Never shows what is there: it may be a secret, or a part of one. */
+function checked(text: string, where: string): string {
+  if (text === "") throw new UsageError(`${where} is empty`);
+  if (isToken(text)) return text;
+  throw new UsageError(`${where} holds more than a token: only what balsa token create prints belongs there`);
+}
+
+function readFrom<T>(flag: string, path: string, read: (bytes: Buffer) => T): T {
+  try {
+    return read(readSmallFile(path, flag));
+  } catch (cause) {
+    const reason = fileErrorReason(cause);
+    if (reason === undefined) throw new UsageError(`${flag}: ${path}: ${messageOf(cause)}`);
+    throw new UsageError(`${flag}: ${shownPath(path)}: ${reason}`);
+  }
+}

@@ -1,0 +1,90 @@
+/**
+ * @module
+ * Asks for confirmation before a command that was typed at a prompt destroys much at once. Scripts are not asked.
+ */
+
+import { createInterface } from "node:readline";
+import type { Readable, Writable } from "node:stream";
+import type { BalsaClient } from "../../../client/balsa-client.ts";
+import type { Flags } from "../args/resolve.ts";
+import { wasTypedAtPrompt } from "../args/typed-command.ts";
+
+/** More than somebody types by hand: a prefix that holds so many may be a slip. */
+const unaskedKeysMax = 100;
+/** One page: to count further would take as long as the deletion. */
+const countedKeysMax = 1_000;
+
+export interface Terminal {
+  readonly input: Readable;
+  readonly output: Writable;
+}
+
+/** For commands that fail without confirmation. Undefined without a terminal, and with `--yes`. */
+export function terminalOf(flags: Flags): Terminal | undefined {
+  const { stdin, stderr } = process;
+  return flags["yes"] !== true && stdin.isTTY && stderr.isTTY ? { input: stdin, output: stderr } : undefined;
+}
+
+/** For commands that go on unasked in a script. Also undefined in a script that was started from a terminal. */
+export function promptOf(flags: Flags): Terminal | undefined {
+  const terminal = terminalOf(flags);
+  return terminal !== undefined && wasTypedAtPrompt() ? terminal : undefined;
+}
+
+/** True for `y` or `yes`; false for anything else, and at the end of the input. */
+export function confirm({ input, output }: Terminal, question: string): Promise<boolean> {
+  return new Promise((resolve) => {
+    // The terminal itself edits the line, and turns Ctrl-C into a signal.
+    const lines = createInterface({ input, output, terminal: false });
+    let answered = false;
+    lines.once("close", () => {
+      if (!answered) output.write("\n");
+      resolve(false);
+    });
+    lines.question(`${question} [y/N] `, (answer) => {
+      answered = true;
+      resolve(/^\s*y(es)?\s*$/i.test(answer));
+      lines.close();
+    });
+  });
+}
+
+/** Asks before a whole store is deleted, or more keys than `unaskedKeysMax`. False when it was declined. */
+export async function mayDelete(client: BalsaClient, prefix: string, flags: Flags): Promise<boolean> {
+  const terminal = promptOf(flags);
+  if (terminal === undefined) return true;
+  const { items, cursor } = await client.keysPage({ prefix }, { limit: countedKeysMax });
+  if (items.length === 0 || (prefix !== "" && items.length <= unaskedKeysMax)) return true;
+  const count = `${cursor === undefined ? "" : "more than "}${items.length} ${items.length === 1 ? "key" : "keys"}`;
+  const what = prefix === "" ? `the whole store: ${count}` : `${count} that begin with ${JSON.stringify(prefix)}`;
+  return accepted(await confirm(terminal, `This deletes ${what}. Go on?`));
+}
+
+/** As `mayDelete`, where it is known already what would happen. */
+export async function mayGoOn(question: string, flags: Flags): Promise<boolean> {
+  const terminal = promptOf(flags);
+  return terminal === undefined || accepted(await confirm(terminal, question));
+}
+
+/** Whether these are more keys than are deleted without a question. */
+export function isMany(keys: readonly unknown[]): boolean {
+  return keys.length > unaskedKeysMax;
+}
+
+/** Reports a declined question on stderr, and returns `confirmed`. */
+export function accepted(confirmed: boolean): boolean {
+  if (!confirmed) process.stderr.write("balsa: nothing was changed (--yes goes on without this question)\n");
+  return confirmed;
+}
+
+/** Whether an operation of a transaction, as `POST /txn` takes it, deletes every key. */
+export function deletesEverything(transaction: unknown): boolean {
+  if (typeof transaction !== "object" || transaction === null) return false;
+  return Object.entries(transaction).some(([name, value]: [string, unknown]) => {
+    if (name !== "delete" || typeof value !== "object" || value === null) return deletesEverything(value);
+    const bounds = Object.entries(value);
+    return (
+      bounds.length > 0 && bounds.every(([field, bound]) => /^(prefix|start)(Base64)?$/.test(field) && bound === "")
+    );
+  });
+}

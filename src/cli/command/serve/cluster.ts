@@ -1,0 +1,88 @@
+/**
+ * @module
+ * `balsa cluster`: reads its settings and hands over to the launcher.
+ */
+
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { StartError } from "../../../base/errors/balsa-error.ts";
+import { type LaunchOptions, launch } from "../../../cluster/launch/launcher.ts";
+import { JsonLog, type LauncherLog, PrefixedLog } from "../../../cluster/launch/launcher-log.ts";
+import { configPathOf, readSettings } from "../args/config-file.ts";
+import { isStream, readSmallFile } from "../args/file-name.ts";
+import { type Flags, UsageError } from "../args/resolve.ts";
+import { clusterSettings } from "../args/settings.ts";
+import { shellWord } from "../args/shell-word.ts";
+import { tlsOptionsOf } from "../args/tls-flags.ts";
+import { tlsSettings } from "../args/tls-settings.ts";
+
+const nodesMax = 9;
+
+export async function cluster(flags: Flags): Promise<number> {
+  const settings = readSettings(clusterSettings, flags);
+  const nodes = settings.count("nodes");
+  const httpPort = settings.count("http-port");
+  const raftPort = settings.count("raft-port");
+  if (nodes < 1 || nodes > nodesMax) throw new UsageError(`--nodes: ${nodes} is not between 1 and ${nodesMax}`);
+  requirePorts("--http-port", httpPort, nodes);
+  requirePorts("--raft-port", raftPort, nodes);
+  if (Math.abs(httpPort - raftPort) < nodes) {
+    throw new UsageError(`--http-port ${httpPort} and --raft-port ${raftPort} are less than ${nodes} apart`);
+  }
+  const log = logOf(settings.text("log-format"));
+  // The nodes get environment and config file as they are. With one certificate for clients, all of them have TLS.
+  const { tls, peerTls } = tlsOptionsOf(readSettings(tlsSettings, flags), () => undefined);
+  const sources = [tls, peerTls].flatMap((files) => [files?.cert, files?.key, files?.ca]);
+  if (sources.some((source) => typeof source === "object"))
+    throw new UsageError("the TLS files of a cluster cannot be stdin or pipes, because each node reads them");
+  const isSecure = tls !== undefined && (tls.mode ?? "required") === "required";
+  const data = settings.text("data") ?? "./data";
+  return await launchOrExplain({
+    nodes,
+    httpPort,
+    raftPort,
+    // A ~ that is left names an existing directory. A node whose subdirectory is new must not expand it.
+    data: data.startsWith("~") ? resolve(data) : data,
+    leaseReads: settings.switch("lease-reads"),
+    logLevel: settings.text("log-level") ?? "info",
+    logFormat: settings.text("log-format") ?? (process.stderr.isTTY ? "pretty" : "json"),
+    log,
+    config: configForNodes(configPathOf(flags)),
+    scheme: isSecure ? "https" : "http",
+    curl: isSecure && typeof tls.ca === "string" ? `curl --cacert ${shellWord(tls.ca)}` : "curl",
+  });
+}
+
+/** Each node reads the config file itself, so one from a stream is copied to a private file until this process exits. */
+function configForNodes(path: string | undefined): string | undefined {
+  if (path === undefined || !isStream(path)) return path;
+  const directory = mkdtempSync(join(tmpdir(), "balsa-config-"));
+  process.on("exit", () => rmSync(directory, { recursive: true, force: true }));
+  const copy = join(directory, "config.json");
+  writeFileSync(copy, readSmallFile(path, "--config"));
+  return copy;
+}
+
+/** Lines that are asked for as JSON are JSON whole; left to itself, each has the name of its node in front. */
+function logOf(format: string | undefined): LauncherLog {
+  const write = (text: string): void => void process.stderr.write(text);
+  if (format === "json") return new JsonLog(write);
+  return new PrefixedLog(write, process.stderr.isTTY === true && process.env["NO_COLOR"] === undefined);
+}
+
+/** Why it cannot start is a line of the log, too. */
+async function launchOrExplain(options: LaunchOptions): Promise<number> {
+  try {
+    return await launch(options);
+  } catch (cause) {
+    if (!(cause instanceof StartError)) throw cause;
+    options.log.say("error", cause.message);
+    return 1;
+  }
+}
+
+function requirePorts(flag: string, first: number, count: number): void {
+  const last = first + count - 1;
+  if (first < 1 || last > 65_535) throw new UsageError(`${flag}: ${first} to ${last} are not all ports (1 to 65535)`);
+}

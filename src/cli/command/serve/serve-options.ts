@@ -1,0 +1,184 @@
+/**
+ * @module
+ * What `balsa serve` makes of its settings, and what it refuses before anything is started.
+ */
+
+import { readdirSync } from "node:fs";
+import { parseAddress } from "../../../base/address/address.ts";
+import { isLoopback } from "../../../base/address/loopback.ts";
+import { isNodeId } from "../../../base/address/node-id.ts";
+import { isUnspecified } from "../../../base/address/unspecified.ts";
+import { originUrl } from "../../../base/cache/origin-url.ts";
+import { isError } from "../../../base/errors/caught.ts";
+import { baseOf, hasCredentials } from "../../../client/transport/endpoints.ts";
+import { isClosedTo } from "../../../cluster/options/addresses.ts";
+import { backupEveryMsMin } from "../../../cluster/options/backup-plan.ts";
+import { nodeLimits } from "../../../cluster/options/defaults.ts";
+import type { Begin, LogLine, NodeOptions } from "../../../cluster/options/options.ts";
+import { tokenModes } from "../../../cluster/options/token-mode.ts";
+import { type Settings, UsageError } from "../args/resolve.ts";
+import type { Setting } from "../args/setting.ts";
+import { serveSettings } from "../args/settings.ts";
+import { tlsOptionsOf } from "../args/tls-flags.ts";
+
+/** The node's options, complete. Throws a UsageError that says what to mend. */
+export function nodeOptionsOf(settings: Settings, log: (line: LogLine) => void): NodeOptions {
+  const id = requiredId(settings);
+  const data = settings.requiredText(settingNamed("data"));
+  const begin = beginOf(settings, data);
+  const insecure = settings.switch("insecure");
+  const tls = tlsOptionsOf(settings, (message) => log({ level: "warn", actor: "main", message, fields: {} }));
+  const tokens = tokenModes.find((mode) => mode === settings.text("tokens")) ?? "off";
+  const isClosed = isClosedTo({ ...tls, tokens });
+  const advertiseHttp = addressOf(settings, "advertise-http");
+  const advertiseRaft = addressOf(settings, "advertise-raft");
+  const http = listenAddressOf(settings, "http", insecure || isClosed.http);
+  const raft = listenAddressOf(settings, "raft", insecure || isClosed.raft);
+  requireApart("--http and --raft", http, raft);
+  requireReachable("http", http, advertiseHttp);
+  requireReachable("raft", raft, advertiseRaft);
+  requireApart("--advertise-http and --advertise-raft", advertiseHttp ?? http, advertiseRaft ?? raft);
+  return {
+    id,
+    http,
+    raft,
+    data,
+    begin,
+    peers: settings.list("peer").map((url) => urlOf("--peer", url)),
+    ...(advertiseHttp === undefined ? {} : { advertiseHttp }),
+    ...(advertiseRaft === undefined ? {} : { advertiseRaft }),
+    heal: !settings.switch("no-heal"),
+    insecure,
+    ...tls,
+    allowedHosts: settings.list("allowed-host"),
+    corsOrigins: settings.list("cors-origin"),
+    cacheOrigins: settings.list("cache-origin").map(folderOf),
+    tokens,
+    valueBytesMax: countWithin(settings, "value-bytes-max", 1, nodeLimits.valueBytesMaxMax),
+    tickMs: countWithin(settings, "tick-ms", nodeLimits.tickMsMin, nodeLimits.tickMsMax),
+    electionTimeoutTicks: countWithin(
+      settings,
+      "election-timeout-ticks",
+      nodeLimits.electionTimeoutTicksMin,
+      nodeLimits.electionTimeoutTicksMax,
+    ),
+    leaseReads: settings.switch("lease-reads"),
+    historyBytesMax: countWithin(settings, "history-bytes", 0, Number.MAX_SAFE_INTEGER),
+    ...snapshotsOf(settings),
+    slowRequestMs: settings.count("slow-request"),
+    ...backupsOf(settings),
+    log,
+  };
+}
+
+function settingNamed(name: string): Setting {
+  const setting = serveSettings.find((candidate) => candidate.name === name);
+  if (setting === undefined) throw new RangeError(`there is no setting ${name}`);
+  return setting;
+}
+
+function requiredId(settings: Settings): string {
+  const id = settings.requiredText(settingNamed("id"));
+  if (isNodeId(id)) return id;
+  throw new UsageError(`--id: ${JSON.stringify(id)} is not 1 to 64 letters, digits, dots, dashes or underscores`);
+}
+
+function addressOf(settings: Settings, name: string): string | undefined {
+  const text = settings.text(name);
+  if (text === undefined || parseAddress(text) !== null) return text;
+  throw new UsageError(`--${name}: ${JSON.stringify(text)} is not host:port (as 127.0.0.1:8091 or [::1]:8091)`);
+}
+
+/** `isAllowed`: also outside loopback. */
+function listenAddressOf(settings: Settings, name: "http" | "raft", isAllowed: boolean): string {
+  const text = addressOf(settings, name);
+  const address = text === undefined ? null : parseAddress(text);
+  if (text === undefined || address === null) throw new UsageError(`--${name} is required`);
+  if (isAllowed || isLoopback(address.host)) return text;
+  const needed = name === "http" ? "--tls-cert and --tokens required" : "--peer-tls-cert";
+  throw new UsageError(
+    `--${name} ${text} is outside loopback, where it needs ${needed}; ` +
+      "use an address of 127.0.0.0/8, ::1 or localhost, or allow this one with --insecure",
+  );
+}
+
+/** What others are told must be something that they can dial. */
+function requireReachable(name: "http" | "raft", listen: string, advertised: string | undefined): void {
+  const told = parseAddress(advertised ?? listen);
+  if (told === null || !isUnspecified(told.host)) return;
+  const where = advertised === undefined ? `--${name} ${listen}` : `--advertise-${name} ${advertised}`;
+  throw new UsageError(
+    `${where} stands for every address of this machine, so others cannot connect to it; ` +
+      `name an address for them with --advertise-${name} host:port`,
+  );
+}
+
+/** Port 0 is another one each time. */
+function requireApart(flags: string, a: string, b: string): void {
+  const [one, other] = [parseAddress(a), parseAddress(b)];
+  if (one === null || other === null || one.port === 0) return;
+  if (one.host === other.host && one.port === other.port) throw new UsageError(`${flags} are the same address, ${a}`);
+}
+
+function beginOf(settings: Settings, data: string): Begin {
+  const url = settings.text("join");
+  const learner = settings.switch("learner");
+  if (settings.switch("bootstrap") && url !== undefined) {
+    throw new UsageError("--bootstrap and --join cannot be used together: a node starts a cluster or joins one");
+  }
+  if (learner && url === undefined) throw new UsageError("--learner can only be used with --join");
+  if (url !== undefined) return { kind: "join", url: urlOf("--join", url), learner };
+  if (settings.switch("bootstrap")) return { kind: "bootstrap" };
+  if (!isFresh(data)) return { kind: "continue" };
+  throw new UsageError(
+    `${data} is empty: use --bootstrap to start a new ` +
+      "cluster, or --join http://127.0.0.1:8091 (the HTTP address of any member) to join one",
+  );
+}
+
+/** With its path prefix and without a final slash, so that routes can be appended. */
+function urlOf(flag: string, text: string): string {
+  const url = URL.canParse(text) ? new URL(text) : undefined;
+  if (url?.protocol !== "http:" && url?.protocol !== "https:")
+    throw new UsageError(`${flag}: ${JSON.stringify(text)} is not a URL as http://127.0.0.1:8091`);
+  if (hasCredentials(url))
+    throw new UsageError(`${flag}: the URL cannot have user:password@; a node authenticates with --token-file`);
+  if (url.search !== "" || url.hash !== "")
+    throw new UsageError(`${flag}: the URL has a query or a fragment; only a path may follow the port`);
+  return baseOf(url);
+}
+
+function folderOf(text: string): string {
+  const url = originUrl(text);
+  if (url !== null) return url;
+  throw new UsageError(`--cache-origin: ${JSON.stringify(text)} is not a URL that ends in /, as http://host/images/`);
+}
+
+/** Whether the directory does not exist or holds nothing; one that cannot be read is left to the node to explain. */
+function isFresh(directory: string): boolean {
+  try {
+    return readdirSync(directory).length === 0;
+  } catch (cause) {
+    return isError(cause) && "code" in cause && cause.code === "ENOENT";
+  }
+}
+
+function snapshotsOf(settings: Settings): Pick<NodeOptions, "snapshotLogBytes"> {
+  if (!settings.has("snapshot-log-bytes")) return {};
+  return { snapshotLogBytes: countWithin(settings, "snapshot-log-bytes", 64 * 1024, Number.MAX_SAFE_INTEGER) };
+}
+
+function backupsOf(settings: Settings): Pick<NodeOptions, "backups"> {
+  const directory = settings.text("backup-dir");
+  if (directory === undefined) return {};
+  const [everyMs, keep] = [settings.count("backup-every"), settings.count("backup-keep")];
+  if (everyMs < backupEveryMsMin) throw new UsageError("--backup-every takes a time of at least 1s");
+  if (keep < 1) throw new UsageError("--backup-keep: 0 would keep no backup; say at least 1");
+  return { backups: { directory, everyMs, keep, ...(settings.switch("backup-tokens") ? { tokens: true } : {}) } };
+}
+
+function countWithin(settings: Settings, name: string, least: number, most: number): number {
+  const count = settings.count(name);
+  if (count >= least && count <= most) return count;
+  throw new UsageError(`--${name}: ${count} is not between ${least} and ${most}`);
+}

@@ -1,0 +1,312 @@
+/**
+ * @module
+ * `balsa serve`: one node in the foreground, from its settings to its exit code.
+ */
+
+import { accessSync, constants, existsSync, mkdirSync, rmdirSync, statSync } from "node:fs";
+import { createServer } from "node:net";
+import { dirname, resolve } from "node:path";
+import { parseAddress } from "../../../base/address/address.ts";
+import { StartError } from "../../../base/errors/balsa-error.ts";
+import { isError, messageOf } from "../../../base/errors/caught.ts";
+import { isForWantOfSpace, spaceIn } from "../../../cluster/heal/full-disk.ts";
+import { refusalIn } from "../../../cluster/host/end-cause.ts";
+import { standingFields } from "../../../cluster/host/standing.ts";
+import { isLoss, LostFounderError } from "../../../cluster/join/loss.ts";
+import { withProgress } from "../../../cluster/launch/progress.ts";
+import { endIfHungUp, onStopSignal } from "../../../cluster/launch/stop-signal.ts";
+import type { BalsaNode, LogLine, NodeOptions } from "../../../cluster/options/options.ts";
+import type { startNodeOfFlags as StartNode } from "../../../cluster/start-node.ts";
+import { readSettings } from "../args/config-file.ts";
+import type { Flags, Settings } from "../args/resolve.ts";
+import { serveSettings } from "../args/settings.ts";
+import { tokenOf } from "../io/client-access.ts";
+import { type LogLevel, LogPrinter, type LogStyle, logLevelOf } from "../io/log-line.ts";
+import { nodeOptionsOf } from "./serve-options.ts";
+
+/** After a signal the process has this time to end in order, and its threads have the next one to end at all: below 10 s. */
+const closeMsMax = 9_100;
+const threadsMsMax = 400;
+/** They take milliseconds, and more when the machine is busy. */
+const threadsAtOnceMsMax = 2_000;
+
+/** Never returns: what is still open (threads, sockets) ends with the process. */
+export async function serve(flags: Flags): Promise<never> {
+  const settings = readSettings(serveSettings, flags);
+  const printer = new LogPrinter(logStyleOf(settings), (text) => process.stderr.write(text));
+  const { token: nodeToken, path: tokenFile } = tokenOf(flags, settings);
+  const options = { ...nodeOptionsOf(settings, printer.print), ...(nodeToken === undefined ? {} : { nodeToken }) };
+  let started: BalsaNode | null = null;
+  const nodeFields = (): LogLine["fields"] => (started === null ? {} : standingFields(started.standing));
+  process.on("SIGUSR2", () => printer.toggleDebug(nodeFields()));
+  // The node's code is loaded while the directory and the ports are looked at.
+  const module = import("../../../cluster/start-node.ts");
+  module.catch(() => undefined);
+  const say = sayingOf(options, nodeFields);
+  // Loaded now: a disk that hangs later gives no code.
+  const ends = import("../../../cluster/host/end-process.ts");
+  const end: End = async (code, withinMs = threadsMsMax) => (await ends).endProcess(code, withinMs);
+  const stop = onStopRequest(say, end);
+  const ending = new AbortController();
+  void stop.requested.then((why) => ending.abort(new Error(why)));
+  const { begin, id } = options;
+  for (;;) {
+    const node = await withProgress(
+      () => (begin.kind === "join" ? `joining the cluster at ${begin.url}` : `starting ${id}`),
+      () => start({ ...options, signal: ending.signal }, tokenFile, module),
+    ).catch(async (cause: unknown) => {
+      if (ending.signal.aborted) {
+        say("info", `ended while it started: ${messageOf(cause)}`);
+        return await end(0);
+      }
+      if (!isForWantOfSpace(cause)) throw cause;
+      say("error", `the node could not start, because its disk is full: ${messageOf(cause)}`);
+      return null;
+    });
+    if (node !== null) {
+      if (started === null)
+        obeyParent((actor, milliseconds) => void started?.stall(actor, milliseconds), stop.request, say);
+      started = node;
+      tellStart(settings, options, say);
+      void withProgress(
+        () => "waiting until this node has caught up with a leader",
+        () => Promise.race([node.ready(), node.closed]).catch(() => undefined),
+      );
+      const code = await outcomeOf(node, stop.requested, say);
+      if (code === "lost") continue;
+      if (code !== "full") {
+        endIfHungUp();
+        return await end(code);
+      }
+    }
+    await spaceIn(options.data, ending.signal, (message) => say("error", message));
+  }
+}
+
+/** A start that is refused leaves no directory behind that it made and that is still empty. */
+async function start(
+  options: NodeOptions,
+  tokenFile: string | undefined,
+  module: Promise<{ readonly startNodeOfFlags: typeof StartNode }>,
+): Promise<BalsaNode> {
+  const made = requireWritable(options.data);
+  try {
+    await Promise.all([requireFree("--http", options.http), requireFree("--raft", options.raft)]);
+    const { startNodeOfFlags } = await module;
+    return await startNodeOfFlags(options, tokenFile);
+  } catch (cause) {
+    removeEmpty(made);
+    throw startErrorOf(cause, options);
+  }
+}
+
+/** Writes a line of this process itself, not of an actor. */
+type Say = (level: LogLevel, message: string, fields?: LogLine["fields"]) => void;
+
+function sayingOf({ log }: NodeOptions, nodeFields: () => LogLine["fields"]): Say {
+  return (level, message, fields = {}) =>
+    log({ level, actor: "main", message, fields: { ...nodeFields(), ...fields } });
+}
+
+/** What a reader of the log needs first, and for whoever wants to know, where each setting stands. */
+function tellStart(settings: Settings, { id, data, http, raft }: NodeOptions, say: Say): void {
+  say("info", `node ${id} has started: clients at ${http}, nodes at ${raft}, data in ${data}`, { pid: process.pid });
+  for (const [name, value] of settings.chosen()) say("debug", `setting ${name} is ${String(value)}`);
+}
+
+function logStyleOf(settings: Settings): LogStyle {
+  const format = settings.text("log-format") ?? (process.stderr.isTTY ? "pretty" : "json");
+  return {
+    node: settings.text("id") ?? "",
+    level: logLevelOf(settings.text("log-level")),
+    format: format === "pretty" ? "pretty" : "json",
+  };
+}
+
+/** Why a node is to start again: its disk was full, or it has lost data. */
+type Again = "full" | "lost";
+
+/** Says `ready` once it is, waits for a signal or the node's end, and gives the exit code. */
+async function outcomeOf(node: BalsaNode, stopRequested: Promise<string>, say: Say): Promise<number | Again> {
+  const failed = (message: string): number => {
+    say("error", message);
+    return 1;
+  };
+  const ended = node.closed.then(
+    () => 0,
+    (cause: unknown) => {
+      if (isForWantOfSpace(cause)) {
+        say(
+          "error",
+          `the node ended, because its disk is full, and starts again once there is space: ${messageOf(cause)}`,
+        );
+        return "full";
+      }
+      if (isLoss(cause)) {
+        say("error", `the node ended, because it has lost data, and starts again to be refilled: ${messageOf(cause)}`);
+        return "lost";
+      }
+      if (cause instanceof LostFounderError) {
+        say("error", `the node ended, because its directory was lost, and starts again to join: ${messageOf(cause)}`);
+        return "lost";
+      }
+      return failed(refusalIn(cause) ?? `the node ended unexpectedly: ${messageOf(cause)}`);
+    },
+  );
+  const ready = node.ready().then(
+    () => {
+      process.stdout.write(`ready id=${node.id} http=${node.httpUrl} raft=${node.raftAddr}\n`);
+      say("info", "ready");
+    },
+    () => undefined, // It ended before: `closed` says why.
+  );
+  const asked = stopRequested.then((why) => ({ why }));
+  const end = await Promise.race([ended, asked]);
+  if (typeof end !== "object") return end;
+  const { why } = end;
+  void ready;
+  say("info", `${why}: handing over leadership, finishing what runs, then closing`);
+  return await node.close().then(
+    () => {
+      say("info", "closed in order");
+      return ended;
+    },
+    (cause: unknown) => failed(`could not close in order: ${messageOf(cause)}`),
+  );
+}
+
+interface StopSwitch {
+  /** Resolves with the name of what asked. */
+  readonly requested: Promise<string>;
+  readonly request: (why: string) => void;
+}
+
+/** Ends the process. */
+type End = (code: number, threadsMsMax?: number) => Promise<never>;
+
+/** The first signal asks for an orderly end, which has its time; a later one ends the process at once. */
+function onStopRequest(say: Say, end: End): StopSwitch {
+  let request: (why: string) => void = () => undefined;
+  const requested = new Promise<string>((resolve) => {
+    request = resolve;
+  });
+  let isEnding = false;
+  onStopSignal({
+    stop: request,
+    stopAtOnce: (signal) => {
+      if (isEnding) return;
+      isEnding = true;
+      say("error", `second ${signal}: ending at once`);
+      void end(1, threadsAtOnceMsMax);
+    },
+  });
+  void requested.then((why) => {
+    const endLate = (): void => {
+      say("error", `not closed ${closeMsMax} ms after ${why}; ending as it is`);
+      void end(1);
+    };
+    setTimeout(endLate, closeMsMax).unref();
+  });
+  return { requested, request };
+}
+
+/**
+ * What a parent process may say over Node's IPC channel, when the environment allows it: `BALSA_PARENT=ipc` ends
+ * the node with its parent, `BALSA_FAULTS=ipc` lets experiments stall an actor. Nothing of it is on the network.
+ */
+function obeyParent(
+  stallActor: (...how: Parameters<BalsaNode["stall"]>) => void,
+  requestStop: (why: string) => void,
+  say: Say,
+): void {
+  if (process.send === undefined) return;
+  if (process.env["BALSA_PARENT"] === "ipc")
+    process.on("disconnect", () => requestStop("the end of the parent process"));
+  if (process.env["BALSA_FAULTS"] !== "ipc") return;
+  process.on("message", (message: unknown) => {
+    const stall = parseStall(message);
+    if (stall === undefined) say("error", `unknown fault ${JSON.stringify(message)}`);
+    else stallActor(stall.actor, stall.milliseconds);
+  });
+}
+
+interface Stall {
+  readonly actor: Parameters<BalsaNode["stall"]>[0];
+  readonly milliseconds: number;
+}
+
+function parseStall(message: unknown): Stall | undefined {
+  if (typeof message !== "object" || message === null) return undefined;
+  const { fault, actor, milliseconds } = message as Readonly<Record<string, unknown>>;
+  if (fault !== "stall" || !isStallable(actor)) return undefined;
+  return typeof milliseconds === "number" && milliseconds > 0 ? { actor, milliseconds } : undefined;
+}
+
+function isStallable(actor: unknown): actor is Stall["actor"] {
+  return actor === "ingress" || actor === "raft" || actor === "log" || actor === "store";
+}
+
+/** Gives the directories that had to be made, the outermost first. */
+function requireWritable(directory: NodeOptions["data"]): readonly string[] {
+  const made: string[] = [];
+  try {
+    makeDirectory(resolve(directory), made);
+    if (!statSync(directory).isDirectory()) throw new Error("it is no directory");
+    accessSync(directory, constants.R_OK | constants.W_OK | constants.X_OK);
+    return made;
+  } catch (cause) {
+    removeEmpty(made);
+    throw new StartError(`--data ${directory} cannot be written: ${messageOf(cause)}`, { cause });
+  }
+}
+
+/** Level by level: where a level cannot be made (below /proc), Node's own recursive form spins for ever. */
+function makeDirectory(path: string, made: string[]): void {
+  if (existsSync(path)) return;
+  makeDirectory(dirname(path), made);
+  mkdirSync(path);
+  made.push(path);
+}
+
+/** From the innermost outwards, as far as they are empty. */
+function removeEmpty(directories: readonly string[]): void {
+  for (const directory of [...directories].reverse()) {
+    try {
+      rmdirSync(directory);
+    } catch {
+      return; // Something is in it by now, or it is gone: why the start was refused is all there is to say.
+    }
+  }
+}
+
+const whyNotFree: Readonly<Record<string, string>> = {
+  EADDRINUSE: "is in use: another process listens there",
+  EADDRNOTAVAIL: "is no address of this machine: listen on one that is, and tell others another with --advertise-…",
+  EACCES: "is not allowed: ports below 1024 need rights that this user lacks",
+  ENOTFOUND: "has a name that cannot be resolved",
+};
+
+/** Asks before anything is started, so that the answer names the flag; the listener itself still refuses a late comer. */
+async function requireFree(flag: string, text: string): Promise<void> {
+  const address = parseAddress(text);
+  if (address === null || address.port === 0) return;
+  const probe = createServer();
+  await new Promise<void>((done, reject) => {
+    probe.once("error", (cause: NodeJS.ErrnoException) => {
+      const why = whyNotFree[cause.code ?? ""] ?? cause.message;
+      reject(new StartError(`${flag} ${text} ${why}`, { cause }));
+    });
+    probe.listen(address.port, address.host, done);
+  });
+  await new Promise((done) => {
+    probe.close(done);
+  });
+}
+
+/** What nobody expected goes into the log with its stack; the operator gets one line all the same. */
+function startErrorOf(cause: unknown, { log }: NodeOptions): StartError {
+  if (cause instanceof StartError) return cause;
+  const stack = isError(cause) ? (cause.stack ?? "") : "";
+  log({ level: "error", actor: "main", message: "the node could not be started", fields: { stack } });
+  return new StartError(`the node could not be started: ${messageOf(cause)}`, { cause });
+}

@@ -1,0 +1,264 @@
+/**
+ * @module
+ * Reads the changes of a range into a bounded buffer, from whatever node serves them; none missed and none twice.
+ */
+
+import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { isError } from "../../base/errors/caught.ts";
+import { isPassing } from "../call/call.ts";
+import { type ClusterLink, expectStatus, storeRevisionOf } from "../call/cluster-link.ts";
+import type { KnownCluster } from "../call/known-cluster.ts";
+import { onAbort } from "../support/abort.ts";
+import { EventStreamReader, type StreamEvent } from "../support/event-stream.ts";
+import { linesOf } from "../support/lines.ts";
+import { named } from "../support/refusal.ts";
+import { pause, startBackgroundTimer } from "../support/timer.ts";
+import type { OpenAnswer } from "../transport/exchange.ts";
+import { type Change, changeOf } from "./change.ts";
+import { Place } from "./watch-position.ts";
+
+export interface FeedOptions {
+  readonly since?: number | string | undefined;
+  readonly signal?: AbortSignal | undefined;
+  readonly patienceMs?: number | undefined;
+  /** The path asks for signs of life at least so often. */
+  readonly maxAgeMs?: number | undefined;
+  /** Told when a node serves the feed, and when the connection ends. */
+  readonly onConnection?: ((isOpen: boolean) => void) | undefined;
+  /** The call of the program that its errors name. */
+  readonly about?: { readonly call: string; readonly given: unknown };
+}
+
+/** A node says something every 15 s at least. */
+const silenceMsMax = 40_000;
+const pauseMsMin = 50;
+const pauseMsMax = 2_000;
+/** What waits to be taken, at most, and the one change that exceeds a bound. */
+const bufferedChangesMax = 1_000;
+const bufferedLengthMax = 4 * 1024 * 1024;
+/** A connection from which nothing is taken is given back, and the feed resumes on another. */
+const idleMsMax = 10_000;
+
+interface Taker {
+  resolve(change: Change | undefined): void;
+  reject(cause: unknown): void;
+}
+
+/** Keeps no program running: who waits for a change and wants that holds the program. */
+export class ChangeFeed {
+  /** The revision after which it gives changes, once a node has taken it. Nobody has to listen to its failure. */
+  readonly started: Promise<number>;
+  readonly #link: ClusterLink;
+  readonly #options: FeedOptions;
+  readonly #place: Place;
+  readonly #ending = new AbortController();
+  #unlink: () => void = () => undefined;
+  /** The cluster whose revisions `#place` counts; undefined until the feed has a place. */
+  #cluster: KnownCluster | undefined;
+  readonly #buffer: { readonly change: Change; readonly length: number }[] = [];
+  #bufferedLength = 0;
+  #onRoom: (() => void) | undefined;
+  readonly #takers: Taker[] = [];
+  /** Set once it has ended; `cause` is given to the first who asks then. */
+  #end: { cause?: unknown } | undefined;
+  #onStarted: (revision: number) => void = () => undefined;
+  #onNeverStarted: (cause: unknown) => void = () => undefined;
+
+  /** `path` is asked for at once, and what it throws is what the feed ends with. */
+  constructor(link: ClusterLink, path: () => string, options: FeedOptions) {
+    this.#link = link;
+    this.#options = options;
+    this.#place = new Place(options.since);
+    this.started = new Promise((resolve, reject) => {
+      this.#onStarted = resolve;
+      this.#onNeverStarted = reject;
+    });
+    this.started.catch(() => undefined);
+    try {
+      this.#begin(path());
+    } catch (cause) {
+      this.#fail(cause);
+    }
+  }
+
+  /** The next change; undefined when the feed has ended. Rejects once with what it failed with. */
+  take(): Promise<Change | undefined> {
+    const next = this.#buffer.shift();
+    if (next !== undefined) {
+      this.#bufferedLength -= next.length;
+      if (this.#buffer.length <= bufferedChangesMax / 2 && this.#bufferedLength <= bufferedLengthMax / 2)
+        this.#onRoom?.();
+      return Promise.resolve(next.change);
+    }
+    return new Promise((resolve, reject) => {
+      this.#takers.push({ resolve, reject });
+      if (this.#end !== undefined) this.#dismiss(this.#end);
+    });
+  }
+
+  /** Ends it, and whoever waits for a change gets undefined. */
+  close(): void {
+    this.#drop();
+    this.#finish({});
+  }
+
+  #begin(path: string): void {
+    const { signal, since } = this.#options;
+    this.#unlink = onAbort(signal, () => {
+      this.#drop();
+      this.#finish({ cause: signal?.reason });
+    });
+    if (this.#end !== undefined) return;
+    // Writes of this client wait for its start: what is put after the call is not lost.
+    if (since === undefined) this.#link.writesFollow(this.started);
+    else this.#bindTo(this.#link.cluster);
+    this.#run(path).catch((cause: unknown) => this.#fail(cause));
+  }
+
+  /** The feed ends with `COMPACTED` when this cluster is replaced, whichever call of the client notices that. */
+  #bindTo(cluster: KnownCluster): void {
+    this.#cluster = cluster;
+    const { replaced } = cluster;
+    const unlink = onAbort(replaced, () => this.#fail(replaced.reason));
+    onAbort(this.#ending.signal, unlink);
+  }
+
+  #fail(cause: unknown): void {
+    const { about } = this.#options;
+    this.#finish({ cause: about === undefined ? cause : named(cause, about.call, about.given) });
+  }
+
+  async #run(path: string): Promise<void> {
+    let failures = 0;
+    let servedMs = performance.now();
+    while (this.#end === undefined) {
+      let wasServed = false;
+      try {
+        const stream = await this.#open(path);
+        try {
+          this.#options.onConnection?.(true);
+          for await (const event of eventsOf(stream, Math.min(silenceMsMax, this.#options.maxAgeMs ?? silenceMsMax))) {
+            // More may have come together with what the last taker was given.
+            if (this.#end !== undefined) return;
+            failures = 0;
+            wasServed = true;
+            this.#onEvent(event);
+            if (this.#isFull) await this.#room(stream);
+            servedMs = performance.now();
+          }
+        } finally {
+          stream.close();
+          this.#options.onConnection?.(false);
+        }
+      } catch (cause) {
+        if (cause instanceof BalsaError && (this.#link.closed || !isPassing(cause))) throw cause;
+        if (this.#link.closed) throw new BalsaError("CONNECTION_LOST", "this client is closed");
+        // A node cuts the stream of a revoked token without a reason. Only the next request gets the 401.
+        const { patienceMs = Number.POSITIVE_INFINITY } = this.#options;
+        if (!wasServed && performance.now() - servedMs > patienceMs) throw lossOf(cause);
+      }
+      const pauseMs = Math.min(pauseMsMin * 2 ** failures, pauseMsMax) * (1 - Math.random() / 2);
+      failures += 1;
+      await pause(pauseMs, this.#ending.signal, { background: true });
+    }
+  }
+
+  async #open(path: string): Promise<OpenAnswer> {
+    const headers: Record<string, string> = { accept: "text/event-stream" };
+    if (this.#place.id !== undefined) headers["last-event-id"] = this.#place.id;
+    const { signal } = this.#ending;
+    const cluster = this.#cluster;
+    const answer = await this.#link.openAs({ method: "GET", path, headers, signal, cluster, background: true });
+    if (!("chunks" in answer)) {
+      expectStatus(answer, 200);
+      throw new BalsaError("INTERNAL", "the node answered a watch with nothing");
+    }
+    try {
+      this.#place.begin(storeRevisionOf(answer));
+      if (cluster === undefined) this.#bindTo(this.#link.clusterOf(answer));
+      signal.throwIfAborted();
+    } catch (cause) {
+      answer.close();
+      throw cause;
+    }
+    this.#onStarted(this.#place.revision);
+    return answer;
+  }
+
+  #onEvent(event: StreamEvent): void {
+    // Each id counts; an event whose id was there before is nothing new, whatever its kind.
+    if (!this.#place.advance(event.id) || event.data === undefined || event.event === "lagged") return;
+    const change = changeOf(event, event.data);
+    const taker = this.#takers.shift();
+    if (taker !== undefined) return taker.resolve(change);
+    this.#buffer.push({ change, length: event.data.length });
+    this.#bufferedLength += event.data.length;
+  }
+
+  get #isFull(): boolean {
+    return this.#buffer.length >= bufferedChangesMax || this.#bufferedLength >= bufferedLengthMax;
+  }
+
+  /** Until half of the buffer is free, or the feed has ended. */
+  async #room(stream: OpenAnswer): Promise<void> {
+    const idle = startBackgroundTimer(() => stream.close(), idleMsMax);
+    await new Promise<void>((resolve) => {
+      this.#onRoom = resolve;
+    });
+    this.#onRoom = undefined;
+    clearTimeout(idle);
+  }
+
+  #drop(): void {
+    this.#buffer.length = 0;
+    this.#bufferedLength = 0;
+  }
+
+  #finish(end: { cause?: unknown }): void {
+    if (this.#end !== undefined) return;
+    this.#end = end;
+    this.#onNeverStarted(
+      "cause" in end ? end.cause : new BalsaError("UNREACHABLE", "the watch was ended before it began"),
+    );
+    this.#unlink();
+    this.#ending.abort();
+    this.#onRoom?.();
+    this.#dismiss(end);
+  }
+
+  #dismiss(end: { cause?: unknown }): void {
+    for (const taker of this.#takers.splice(0)) {
+      if (!("cause" in end)) {
+        taker.resolve(undefined);
+        continue;
+      }
+      taker.reject(end.cause);
+      delete end.cause;
+    }
+  }
+}
+
+/** Until the node ends the stream. Throws what the connection does, and when the node is silent for too long. */
+async function* eventsOf(stream: OpenAnswer, silenceMs: number): AsyncGenerator<StreamEvent, void, void> {
+  const reader = new EventStreamReader();
+  // Only while this side waits: a reader that takes its time is not the node's silence.
+  for await (const line of linesOf(watchful(stream, silenceMs))) {
+    const event = reader.take(line);
+    if (event !== undefined) yield event;
+  }
+}
+
+async function* watchful(stream: OpenAnswer, silenceMs: number): AsyncGenerator<Uint8Array, void, void> {
+  const chunks = stream.chunks[Symbol.asyncIterator]();
+  for (;;) {
+    const timer = startBackgroundTimer(() => stream.close(), silenceMs);
+    const next = await chunks.next().finally(() => clearTimeout(timer));
+    if (next.done === true) return;
+    yield next.value;
+  }
+}
+
+function lossOf(cause: unknown): unknown {
+  if (cause instanceof BalsaError || !isError(cause)) return cause;
+  return new BalsaError("CONNECTION_LOST", `the watch broke off: ${cause.message}`);
+}

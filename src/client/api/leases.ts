@@ -1,0 +1,137 @@
+/**
+ * @module
+ * Leases: keys that go when nobody keeps them alive.
+ */
+
+import { type CallOptions, idempotent, type WriteOptions } from "../call/call.ts";
+import { type ClusterLink, expectStatus, jsonAt, jsonBody } from "../call/cluster-link.ts";
+import type { KnownCluster } from "../call/known-cluster.ts";
+import type { ReadOptions } from "../call/range.ts";
+import { isObject, type JsonObject } from "../call/response.ts";
+import { checkCallOptions, checkReadOptions, checkWriteOptions } from "../check/call-options.ts";
+import { checkName, ttlMsOf } from "../check/value.ts";
+import { bytesOf, requiredBytesIn } from "../support/bytes.ts";
+import { about } from "../support/refusal.ts";
+import type { Answer } from "../transport/exchange.ts";
+import { HeldLease, type HoldOptions, type LeaseCalls } from "./held-lease.ts";
+import { arrayIn, numberIn, objectOf } from "./item.ts";
+
+export interface GrantedLease {
+  readonly id: string;
+  readonly ttlMs: number;
+}
+
+export interface Lease extends GrantedLease {
+  /** Until it ends, unless it is kept alive. A new leader gives every lease its whole TTL again. */
+  readonly remainingMs: number;
+  /** What goes with it. */
+  readonly keys: readonly Uint8Array[];
+}
+
+/** Unknown leases, and those that have ended, are `LEASE_NOT_FOUND`. */
+export class Leases {
+  readonly #link: ClusterLink;
+
+  constructor(link: ClusterLink) {
+    this.#link = link;
+  }
+
+  /** `ttl`: 1 s to a year, in milliseconds or as `"30s"`. */
+  async grant(ttl: number | string, options: WriteOptions = {}): Promise<GrantedLease> {
+    return grantedOf(jsonAt(await this.#grant(ttl, options), 201));
+  }
+
+  async #grant(ttl: number | string, options: WriteOptions): Promise<Answer> {
+    return await about("leases.grant", ttl, async () => {
+      const body = jsonBody({ ttl: `${ttlMsOf(ttl)}ms` });
+      checkWriteOptions("leases.grant", options);
+      return expectStatus(await this.#link.write({ method: "POST", path: "/lease", body }, options), 201);
+    });
+  }
+
+  /** Resolves when it has its whole TTL again. */
+  async keepAlive(id: string, options: CallOptions = {}): Promise<GrantedLease> {
+    return await this.#keepAlive(id, options);
+  }
+
+  async #keepAlive(id: string, options: CallOptions, cluster?: KnownCluster): Promise<GrantedLease> {
+    return await about("leases.keepAlive", id, async () => {
+      checkCallOptions("leases.keepAlive", options);
+      const { signal, timeoutMs } = options;
+      const call = { method: "POST", path: `${pathOf(id)}/keepalive`, repetition: idempotent, urgent: true } as const;
+      return grantedOf(jsonAt(await this.#link.call({ ...call, signal, timeoutMs, cluster })));
+    });
+  }
+
+  async get(id: string, options: ReadOptions = {}): Promise<Lease> {
+    return await about("leases.get", id, async () => {
+      checkReadOptions("leases.get", options);
+      return leaseOf(jsonAt(await this.#link.read(pathOf(id), [], options)));
+    });
+  }
+
+  /** All of them, also those of keys that were put with a TTL. */
+  async *list(options: ReadOptions = {}): AsyncGenerator<Lease, void, void> {
+    let cursor: unknown;
+    let cluster: KnownCluster | undefined;
+    do {
+      const pairs = typeof cursor === "string" ? [`cursor=${encodeURIComponent(cursor)}`] : [];
+      const page: JsonObject = await about("leases.list", undefined, async () => {
+        checkReadOptions("leases.list", options);
+        const answer = await this.#link.read("/lease", pairs, options, { cluster });
+        cluster ??= this.#link.clusterOf(answer);
+        return jsonAt(answer);
+      });
+      for (const lease of arrayIn(page, "leases")) yield leaseOf(lease);
+      cursor = page["cursor"];
+    } while (typeof cursor === "string");
+  }
+
+  /** Resolves when it has ended and its keys are deleted, in one command. */
+  async revoke(id: string, options: WriteOptions = {}): Promise<void> {
+    await this.#revoke(id, options);
+  }
+
+  async #revoke(id: string, options: WriteOptions, cluster?: KnownCluster): Promise<void> {
+    await about("leases.revoke", id, async () => {
+      checkWriteOptions("leases.revoke", options);
+      expectStatus(await this.#link.write({ method: "DELETE", path: pathOf(id), cluster }, options), 204);
+    });
+  }
+
+  /** A new lease that is kept alive until it is released or lost. `ttl` as that of `grant`. */
+  async hold(ttl: number | string, options: HoldOptions = {}): Promise<HeldLease> {
+    const fromMs = performance.now();
+    const answer = await this.#grant(ttl, options);
+    const { id } = grantedOf(jsonAt(answer, 201));
+    // In another cluster, the same id may be another program's lease.
+    const cluster = this.#link.clusterOf(answer);
+    const calls: LeaseCalls = {
+      keepAlive: (limits) => this.#keepAlive(id, limits, cluster),
+      revoke: () => this.#revoke(id, {}, cluster),
+      replaced: cluster.replaced,
+    };
+    const lease = new HeldLease(calls, { id, ttlMs: ttlMsOf(ttl) }, fromMs);
+    lease.lost.throwIfAborted();
+    return lease;
+  }
+}
+
+/** Throws a BalsaError `BAD_REQUEST` for what is no id. */
+function pathOf(id: string): string {
+  checkName("the id", id);
+  return `/lease/${encodeURIComponent(id)}`;
+}
+
+function grantedOf(fields: JsonObject): GrantedLease {
+  const { id } = fields;
+  return { id: typeof id === "string" ? id : "", ttlMs: numberIn(fields, "ttlMs") };
+}
+
+function leaseOf(value: unknown): Lease {
+  const fields = objectOf(value, "lease");
+  const keys = arrayIn(fields, "keys").map((key) =>
+    isObject(key) ? requiredBytesIn(key, "key") : bytesOf(String(key)),
+  );
+  return { ...grantedOf(fields), remainingMs: numberIn(fields, "remainingMs"), keys };
+}

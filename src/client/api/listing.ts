@@ -1,0 +1,200 @@
+/**
+ * @module
+ * Listings: pages of a range, and a whole range as a stream that goes on elsewhere when a node breaks off.
+ */
+
+import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { isError } from "../../base/errors/caught.ts";
+import { type ClusterLink, expectStatus, jsonAt, storeRevisionOf } from "../call/cluster-link.ts";
+import type { KnownCluster } from "../call/known-cluster.ts";
+import { type KeyRange, type Order, type ReadOptions, rangePairs } from "../call/range.ts";
+import { parseJson } from "../call/response.ts";
+import { checkListOptions, checkPageOptions } from "../check/call-options.ts";
+import { checkRange } from "../check/range.ts";
+import { bytesOf, type KeyLike } from "../support/bytes.ts";
+import { linesOf } from "../support/lines.ts";
+import { about, named } from "../support/refusal.ts";
+import type { Answer, OpenAnswer } from "../transport/exchange.ts";
+import { arrayIn, headOf, type Item, itemOf, type KeyHead, numberIn } from "./item.ts";
+
+export interface ListOptions extends ReadOptions {
+  /** By bytes; default `asc`. */
+  readonly order?: Order | undefined;
+  /** Items at most. */
+  readonly limit?: number | undefined;
+}
+
+export interface PageOptions extends ReadOptions {
+  /** By bytes; default `asc`. */
+  readonly order?: Order | undefined;
+  /** Items at most: 1 to 10 000, default 1000. */
+  readonly limit?: number | undefined;
+  /** Of the page before. It belongs to that listing, and to the revision at which that began. */
+  readonly cursor?: string | undefined;
+}
+
+export interface Page<I> {
+  /** The store revision that the whole listing shows; a watch from it misses nothing. */
+  readonly revision: number;
+  readonly items: readonly I[];
+  /** Asks for the next page; absent on the last. */
+  readonly cursor?: string;
+}
+
+type Parse<I> = (value: unknown) => I;
+
+/** Streams of one listing that bring no item, in a row. */
+const fruitlessMax = 3;
+/** Cursors whose cluster is remembered. Any other is taken for one of the current cluster. */
+const cursorsMax = 256;
+
+export class Listings {
+  readonly #link: ClusterLink;
+  /** The cluster of each recent cursor, oldest first. A cursor holds a revision, which another cluster may have, too. */
+  readonly #cursors = new Map<string, KnownCluster>();
+
+  constructor(link: ClusterLink) {
+    this.#link = link;
+  }
+
+  page(range: KeyRange, options: PageOptions): Promise<Page<Item>> {
+    return this.#page(range, options, { call: "listPage", values: true, parse: itemOf });
+  }
+
+  keysPage(range: KeyRange, options: PageOptions): Promise<Page<KeyHead>> {
+    return this.#page(range, options, { call: "keysPage", values: false, parse: headOf });
+  }
+
+  items(range: KeyRange, options: ListOptions): AsyncGenerator<Item, void, void> {
+    return this.#stream(range, options, { call: "list", values: true, parse: itemOf });
+  }
+
+  keys(range: KeyRange, options: ListOptions): AsyncGenerator<KeyHead, void, void> {
+    return this.#stream(range, options, { call: "keys", values: false, parse: headOf });
+  }
+
+  async #page<I>(range: KeyRange, options: PageOptions, { call, values, parse }: Shape<I>): Promise<Page<I>> {
+    return await about(call, range, async () => {
+      checkRange(call, range, { deletes: false });
+      checkPageOptions(call, options);
+      const pairs = [...rangePairs(range), ...shapePairs(options, values)];
+      if (options.cursor !== undefined) pairs.push(`cursor=${encodeURIComponent(options.cursor)}`);
+      const cluster = options.cursor === undefined ? undefined : this.#clusterOf(options.cursor);
+      const answer = await this.#link.read("/keys", pairs, options, { cluster });
+      const fields = jsonAt(answer);
+      const { cursor } = fields;
+      const page = { revision: numberIn(fields, "revision"), items: arrayIn(fields, "items").map(parse) };
+      if (typeof cursor !== "string") return page;
+      this.#remember(cursor, this.#link.clusterOf(answer));
+      return { ...page, cursor };
+    });
+  }
+
+  #clusterOf(cursor: string): KnownCluster {
+    return this.#cursors.get(cursor) ?? this.#link.cluster;
+  }
+
+  #remember(cursor: string, cluster: KnownCluster): void {
+    this.#cursors.delete(cursor);
+    this.#cursors.set(cursor, cluster);
+    const [oldest] = this.#cursors.keys();
+    if (this.#cursors.size > cursorsMax && oldest !== undefined) this.#cursors.delete(oldest);
+  }
+
+  /**
+   * A stream that breaks off goes on behind the last item that came, as of the revision at which it began. It fails when
+   * that brings no item a few times in a row.
+   */
+  async *#stream<I extends KeyHead>(
+    range: KeyRange,
+    options: ListOptions,
+    shape: Shape<I>,
+  ): AsyncGenerator<I, void, void> {
+    await about(shape.call, range, async () => {
+      checkRange(shape.call, range, { deletes: false });
+      checkListOptions(shape.call, options);
+    });
+    let rest = range;
+    let asked = options;
+    let fruitless = 0;
+    let cluster: KnownCluster | undefined;
+    for (;;) {
+      const answer = await about(shape.call, range, () => this.#open(rest, asked, shape.values, cluster));
+      cluster ??= this.#link.clusterOf(answer);
+      const revision = storeRevisionOf(answer);
+      let last: KeyHead | undefined;
+      let came = 0;
+      try {
+        for await (const line of linesOf(answer.chunks)) {
+          last = shape.parse(parseJson(bytesOf(line)));
+          came += 1;
+          yield last as I;
+        }
+        return;
+      } catch (cause) {
+        options.signal?.throwIfAborted();
+        if (cause instanceof BalsaError || !isError(cause)) throw named(cause, shape.call, range);
+        fruitless = last === undefined ? fruitless + 1 : 0;
+        if (fruitless === fruitlessMax)
+          throw named(new BalsaError("CONNECTION_LOST", `it broke off: ${cause.message}`), shape.call, range);
+      } finally {
+        answer.close();
+      }
+      if (asked.limit !== undefined && asked.limit <= came) return;
+      const limit = asked.limit === undefined ? undefined : asked.limit - came;
+      if (last !== undefined) rest = behind(last.key, range, options.order ?? "asc");
+      asked = { ...options, revision, limit };
+    }
+  }
+
+  async #open(range: KeyRange, options: ListOptions, values: boolean, cluster?: KnownCluster): Promise<OpenAnswer> {
+    const pairs = [...rangePairs(range), ...shapePairs(options, values)];
+    const headers = { accept: "application/x-ndjson" };
+    const answer = await this.#link.open("/keys", pairs, options, { headers, cluster });
+    if ("chunks" in answer) return answer;
+    throw refusalOf(answer);
+  }
+}
+
+interface Shape<I> {
+  /** What the program called. */
+  readonly call: "list" | "keys" | "listPage" | "keysPage";
+  readonly values: boolean;
+  readonly parse: Parse<I>;
+}
+
+function shapePairs({ order, limit }: ListOptions, values: boolean): string[] {
+  const pairs = values ? ["values=true"] : ["values=false"];
+  if (order !== undefined) pairs.push(`order=${order}`);
+  if (limit !== undefined) pairs.push(`limit=${limit}`);
+  return pairs;
+}
+
+/** What of the range follows that key in this order. */
+function behind(key: Uint8Array, range: KeyRange, order: Order): KeyRange {
+  const { start, end } = edgesOf(range);
+  if (order === "desc") return start === undefined ? { end: key } : { start, end: key };
+  const next = Uint8Array.from([...key, 0]);
+  return end === undefined ? { start: next } : { start: next, end };
+}
+
+function edgesOf(range: KeyRange): { readonly start?: KeyLike | undefined; readonly end?: KeyLike | undefined } {
+  if (range.prefix === undefined) return range;
+  const prefix = bytesOf(range.prefix);
+  const end = afterPrefix(prefix);
+  return { ...(prefix.length === 0 ? {} : { start: prefix }), ...(end === undefined ? {} : { end }) };
+}
+
+/** The least key above all that begin so; undefined when there is none. */
+function afterPrefix(prefix: Uint8Array): Uint8Array | undefined {
+  const at = prefix.findLastIndex((byte) => byte < 255);
+  if (at < 0) return undefined;
+  const end = prefix.slice(0, at + 1);
+  end[at] = (end[at] ?? 0) + 1;
+  return end;
+}
+
+function refusalOf(answer: Answer): BalsaError {
+  expectStatus(answer, 200);
+  return new BalsaError("INTERNAL", "the node answered a stream with nothing");
+}

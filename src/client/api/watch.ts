@@ -1,0 +1,120 @@
+/**
+ * @module
+ * Watches: every change of a key or a range, in order, none missed and none twice, whatever node is asked.
+ */
+
+import type { ClusterLink } from "../call/cluster-link.ts";
+import { type KeyRange, queryOf, rangePairs } from "../call/range.ts";
+import { checkWatchOptions } from "../check/call-options.ts";
+import { checkWatched } from "../check/range.ts";
+import { type KeyLike, queryPair } from "../support/bytes.ts";
+import { holdProgram } from "../support/timer.ts";
+import type { Change } from "./change.ts";
+import { ChangeFeed } from "./change-feed.ts";
+
+export type Watched = { readonly key: KeyLike } | KeyRange;
+
+export interface WatchOptions {
+  /**
+   * The changes after this revision, or after the change with this `id`; a listing's `revision` can be handed on as it
+   * is. Without it: what changes from the call on. Writes of this client wait until the watch has begun; for those of
+   * others, await `started`.
+   */
+  readonly since?: number | string | undefined;
+  /** Whether each change carries what the key was before. */
+  readonly previous?: boolean | undefined;
+  /** Ends the watch, which then throws the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
+  /** How many milliseconds it looks for a node that serves it, before it fails as that node does. No bound by default. */
+  readonly patienceMs?: number | undefined;
+  /**
+   * Ends the connection to a node whose state is older, or that says nothing for so long, and goes on at another: from
+   * 3 000. No bound by default.
+   */
+  readonly maxAgeMs?: number | undefined;
+  /** Whether the program may end while a change is awaited. Default false. */
+  readonly background?: boolean | undefined;
+  /** Told when a node serves the watch, and when the connection ends: what changes from then on comes late. */
+  readonly onConnection?: ((isOpen: boolean) => void) | undefined;
+}
+
+/**
+ * The changes, one at a time, from the moment of the call. `next` throws a BalsaError if the request is wrong, and
+ * `COMPACTED` if the next changes are gone or the cluster was replaced. Then list again, and watch from that listing's
+ * revision.
+ *
+ * Slow readers lose nothing. Up to 1000 changes or 4 MiB wait here. Then the watch pauses, and resumes when they are
+ * taken. It keeps the program running only while `next` or `started` is awaited.
+ */
+export class Watch implements AsyncGenerator<Change, void, void> {
+  readonly #feed: ChangeFeed;
+  readonly #isBackground: boolean;
+  #startHeld = false;
+
+  constructor(feed: ChangeFeed, isBackground = false) {
+    this.#feed = feed;
+    this.#isBackground = isBackground;
+  }
+
+  /**
+   * Resolves with the revision after which the watch gives changes, once a node has taken it. Rejects when the watch
+   * fails before that; nobody has to listen.
+   */
+  get started(): Promise<number> {
+    const { started } = this.#feed;
+    if (!this.#startHeld) {
+      this.#startHeld = true;
+      const release = holdProgram();
+      started.then(release, release);
+    }
+    return started;
+  }
+
+  async next(): Promise<IteratorResult<Change, void>> {
+    const release = this.#isBackground ? undefined : holdProgram();
+    try {
+      const change = await this.#feed.take();
+      return change === undefined ? { done: true, value: undefined } : { done: false, value: change };
+    } finally {
+      release?.();
+    }
+  }
+
+  /** Ends the watch, also before the first `next` and while one waits. */
+  async return(): Promise<IteratorResult<Change, void>> {
+    this.#feed.close();
+    return { done: true, value: undefined };
+  }
+
+  async throw(cause: unknown): Promise<IteratorResult<Change, void>> {
+    this.#feed.close();
+    throw cause;
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#feed.close();
+  }
+}
+
+export function watch(link: ClusterLink, watched: Watched, options: WatchOptions): Watch {
+  const about = { call: "watch", given: watched };
+  return new Watch(new ChangeFeed(link, () => watchPath(watched, options), { ...options, about }), options.background);
+}
+
+/** Throws a BalsaError `BAD_REQUEST`. */
+function watchPath(watched: Watched, options: WatchOptions): string {
+  checkWatched(watched);
+  checkWatchOptions(options);
+  const pairs = isKey(watched) ? [queryPair("key", watched.key)] : rangePairs(watched);
+  const { previous, maxAgeMs } = options;
+  const more = [previous === true ? "prev=true" : [], maxAgeMs === undefined ? [] : `max-age=${maxAgeMs}ms`].flat();
+  return queryOf("/watch", [...pairs, ...more]);
+}
+
+function isKey(watched: Watched): watched is { readonly key: KeyLike } {
+  return "key" in watched && watched.key !== undefined;
+}

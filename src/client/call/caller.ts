@@ -1,0 +1,362 @@
+/**
+ * @module
+ * Brings calls to the cluster: from node to node, within one deadline, again where that is safe.
+ */
+
+import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { messageOf } from "../../base/errors/caught.ts";
+import { OptionError } from "../support/option-error.ts";
+import { shown } from "../support/refusal.ts";
+import { pause, startBackgroundTimer } from "../support/timer.ts";
+import { baseOf, basicAuthorization, type Endpoints, hasCredentials, leavesPrefix } from "../transport/endpoints.ts";
+import {
+  type Answer,
+  type Exchange,
+  ExchangeError,
+  exchange,
+  type OpenAnswer,
+  openExchange,
+} from "../transport/exchange.ts";
+import type { Transport } from "../transport/transport.ts";
+import {
+  after,
+  type Call,
+  expectationFields,
+  freshKey,
+  isPassing,
+  mayRepeat,
+  nameFields,
+  type Repetition,
+  settles,
+} from "./call.ts";
+import { ClusterTracker, type KnownCluster } from "./known-cluster.ts";
+import { errorOf, gatewayFailureOf } from "./response.ts";
+import { Places } from "./semaphore.ts";
+
+export interface CallerOptions {
+  readonly transport: Transport;
+  readonly endpoints: Endpoints;
+  readonly timeoutMs: number;
+  /** How often a call goes through all endpoints, at most. */
+  readonly roundsMax: number;
+  /** What the nodes are shown, and nobody else. */
+  readonly token: string | undefined;
+}
+
+/** How long the client waits beyond the time that it gives the node. */
+const graceMs = 500;
+export const timeoutMsMax = 60_000;
+/** A node is given at least so long, if the call has it. */
+const shareMsMin = 1_000;
+const redirectsMax = 3;
+/** Calls under way at once, each on a connection of its own. More of them store no more in a second. */
+const callsMax = 128;
+/** A call that waits by design counts towards `callsMax` only this long: what it waits for may be queued behind it. */
+const waitingCountsMs = 250;
+const pauseMsMin = 50;
+const pauseMsMax = 1_000;
+
+interface AuthorizedCall extends Call {
+  /** Headers that replace the client's own credentials. */
+  readonly credentials?: Readonly<Record<string, string>>;
+}
+
+type Send<A> = (transport: Transport, asked: Exchange) => Promise<A>;
+
+export class Caller {
+  readonly clusters: ClusterTracker = new ClusterTracker();
+  readonly #endpoints: Endpoints;
+  readonly #timeoutMs: number;
+  readonly #roundsMax: number;
+  readonly #transport: Transport;
+  readonly #credentials: Readonly<Record<string, string>>;
+  readonly #closing = new AbortController();
+  readonly #places = new Places(callsMax);
+  /** For calls that wait by design, so that no other call queues behind them. */
+  readonly #waitingPlaces = new Places(callsMax);
+
+  constructor({ transport, endpoints, timeoutMs, roundsMax, token }: CallerOptions) {
+    this.#transport = transport;
+    this.#endpoints = endpoints;
+    this.#timeoutMs = checkedTimeout(timeoutMs);
+    this.#roundsMax = roundsMax;
+    this.#credentials = token === undefined ? {} : { authorization: `Bearer ${token}` };
+  }
+
+  /**
+   * The answer of the first node that has one, a refusal too. Throws a BalsaError when no node has one in time, and the
+   * reason of the call's signal.
+   */
+  async call(call: Call): Promise<Answer> {
+    const deadline = this.#deadlineOf(call);
+    if (call.urgent === true) return await this.#run(call, deadline, exchange);
+    const waits = call.waits === true || (call.minRevision ?? 0) > 0;
+    const places = waits ? this.#waitingPlaces : this.#places;
+    if (!places.take() && !(await places.wait(deadline - performance.now(), call.signal))) {
+      const detail = `no time was left to ask a node: ${callsMax} other calls of this client were under way`;
+      throw new BalsaError("TIMEOUT", detail, "not-applied");
+    }
+    let hasPlace = true;
+    const release = (): void => {
+      if (hasPlace) places.give();
+      hasPlace = false;
+    };
+    const timer = waits ? startBackgroundTimer(release, waitingCountsMs) : undefined;
+    try {
+      return await this.#run(call, deadline, exchange);
+    } finally {
+      clearTimeout(timer);
+      release();
+    }
+  }
+
+  /** As `call`, and a 200 is left open to be read as it comes. The signal ends that too. */
+  async open(call: Call): Promise<Answer | OpenAnswer> {
+    return await this.#run(call, this.#deadlineOf(call), openExchange);
+  }
+
+  /** Asks this endpoint, and no other. */
+  async callAt(endpoint: URL, call: Call): Promise<Answer> {
+    const timeoutMs = checkedTimeout(call.timeoutMs ?? this.#timeoutMs);
+    const current = this.#transport.tokenSource === undefined ? call : await this.#withCurrentToken(call);
+    return await this.#attempt(endpoint, current, { shareMs: timeoutMs, leftMs: timeoutMs }, exchange);
+  }
+
+  get closed(): boolean {
+    return this.#closing.signal.aborted;
+  }
+
+  close(): void {
+    this.#closing.abort(new Error("this client is closed"));
+    this.#transport.close();
+    this.#places.open();
+    this.#waitingPlaces.open();
+  }
+
+  #deadlineOf({ timeoutMs = this.#timeoutMs }: Call): number {
+    return performance.now() + checkedTimeout(timeoutMs);
+  }
+
+  async #run<A extends Answer | OpenAnswer>(given: Call, deadline: number, send: Send<A>): Promise<A> {
+    if (given.follows !== undefined) await this.#follow(given.follows, given);
+    const call = this.#transport.tokenSource === undefined ? given : await this.#withCurrentToken(given);
+    const { names } = call;
+    if (names === undefined) return await this.#repeat(call, deadline, send);
+    const repetition = names.take();
+    try {
+      return await this.#repeat({ ...call, repetition }, deadline, send);
+    } finally {
+      names.settle(repetition);
+    }
+  }
+
+  /** All attempts of a call send the same token: the cluster recognizes a repeated write only from the token that sent it. */
+  async #withCurrentToken(call: Call): Promise<AuthorizedCall> {
+    return { ...call, credentials: { authorization: `Bearer ${await this.#transport.tokenSource?.read()}` } };
+  }
+
+  async #repeat<A extends Answer | OpenAnswer>(call: Call, deadline: number, send: Send<A>): Promise<A> {
+    const { first, count } = this.#endpoints;
+    const failures = new Failures();
+    let { repetition, cluster } = call;
+    let pauseMs = 0;
+    for (let attempt = 0; attempt < count * this.#roundsMax; attempt++) {
+      const leftMs = Math.ceil(deadline - performance.now() - pauseMs);
+      if (leftMs <= 0 || this.closed) break;
+      if (pauseMs > 0) await pause(pauseMs, call.signal, call);
+      const repeats = count > 1 && repetition.kind !== "once";
+      const shareMs = repeats ? Math.max(Math.ceil(leftMs / 2), Math.min(leftMs, shareMsMin)) : leftMs;
+      if (cluster?.replaced.aborted === true) throw replacedError(call, cluster, failures.doubt);
+      const sentTo = this.clusters.current;
+      const ended = await this.#try(first + attempt, { ...call, repetition, cluster }, { shareMs, leftMs }, send);
+      const { answer, error } = ended;
+      if (answer !== undefined && cluster?.isForeign(answer) === true) {
+        if ("close" in answer) answer.close();
+        const mayBeApplied = repetition.kind !== "read" && error?.outcome !== "not-applied";
+        throw replacedError(call, cluster, failures.doubt, mayBeApplied);
+      }
+      if (call.isMonotonic === true && error !== undefined && sentTo.replaced.aborted) {
+        // The read asked for a revision of the earlier cluster. It starts over without that.
+        attempt -= 1;
+        pauseMs = 0;
+        continue;
+      }
+      const isForgotten = hasSessionEnded(repetition, error);
+      // Nobody can say any more what became of the earlier attempt.
+      if (isForgotten && failures.doubt !== undefined && error?.code === "SESSION_EXPIRED") throw failures.doubt;
+      if (isForgotten && failures.doubt === undefined) {
+        // The node cannot know whether it is a repeat. It is none, so it was not applied: it goes again at once.
+        repetition = freshKey();
+        attempt -= 1;
+        pauseMs = 0;
+        continue;
+      }
+      if (error === undefined || !mayRepeat(repetition, error)) return settled(ended, repetition, failures.doubt);
+      failures.add(error, { answered: answer !== undefined, doubtful: repetition.kind !== "read" });
+      // Only the cluster that may have applied the write can recognize a repeat. A restored one would apply it again.
+      if (failures.doubt !== undefined && repetition.kind !== "idempotent")
+        cluster ??= answer === undefined ? sentTo : this.clusters.of(answer);
+      repetition = after(repetition, error, failures.doubt !== undefined);
+      const roundEnds = (attempt + 1) % count === 0;
+      pauseMs = roundEnds ? pauseAfter((attempt + 1) / count, answer) : 0;
+    }
+    throw failures.verdict(this.closed ? "this client is closed" : "no time was left to ask a node");
+  }
+
+  async #follow(follows: Promise<unknown>, { signal, timeoutMs = this.#timeoutMs }: Call): Promise<void> {
+    await pause(timeoutMs / 2, signal, { until: follows });
+  }
+
+  async #try<A extends Answer | OpenAnswer>(index: number, call: Call, times: Times, send: Send<A>): Promise<Ended<A>> {
+    try {
+      const sentTo = this.clusters.current;
+      const answer = await this.#attempt(this.#endpoints.at(index), call, times, send);
+      this.clusters.observe(answer, sentTo);
+      const error = answer.status >= 400 && "body" in answer ? errorOf(answer) : undefined;
+      if (error === undefined || !mayRepeat(call.repetition, error)) this.#endpoints.prefer(index);
+      return { kind: "answered", answer, error };
+    } catch (cause) {
+      if (!(cause instanceof BalsaError)) throw cause;
+      if (isPassing(cause)) this.#endpoints.avoid(index);
+      return { kind: "failed", answer: undefined, error: cause };
+    }
+  }
+
+  /** Follows redirects among the endpoints. */
+  async #attempt<A extends Answer | OpenAnswer>(at: URL, call: Call, times: Times, send: Send<A>): Promise<A> {
+    let endpoint = at;
+    let { path } = call;
+    for (let redirects = 0; ; redirects++) {
+      const answer = await this.#ask(endpoint, { ...call, path }, times, send);
+      const failure = "body" in answer ? gatewayFailureOf(answer, endpoint) : undefined;
+      if (failure !== undefined) throw failure;
+      const location = answer.status === 307 || answer.status === 308 ? answer.headers.get("location") : undefined;
+      if (location === undefined) return answer;
+      const target = this.#endpoints.redirectTarget(location, endpoint);
+      if (target === undefined || redirects === redirectsMax) {
+        throw new BalsaError(
+          "INTERNAL",
+          `${baseOf(endpoint)} redirects to ${location}, which is none of the endpoints`,
+        );
+      }
+      ({ endpoint, path } = target);
+    }
+  }
+
+  #credentialsFor(
+    endpoint: URL,
+    { credentials = this.#credentials }: AuthorizedCall,
+  ): Readonly<Record<string, string>> {
+    if (hasCredentials(endpoint)) return { authorization: basicAuthorization(endpoint) };
+    return this.#endpoints.knows(endpoint) ? credentials : {};
+  }
+
+  async #ask<A>(endpoint: URL, call: AuthorizedCall, { shareMs, leftMs }: Times, send: Send<A>): Promise<A> {
+    const { method, path, headers, body, repetition, signal, background } = call;
+    signal?.throwIfAborted();
+    if (leavesPrefix(endpoint, path))
+      throw new BalsaError("BAD_REQUEST", `the .. segments of the key would lead out of ${baseOf(endpoint)}/`);
+    const credentials = this.#credentialsFor(endpoint, call);
+    const expected = expectationFields(call, this.clusters.current);
+    const asked: Exchange = {
+      method,
+      endpoint,
+      path,
+      headers: { ...headers, ...credentials, ...expected, ...nameFields(repetition), "balsa-timeout": `${shareMs}ms` },
+      body,
+      timeoutMs: leftMs + graceMs,
+      headTimeoutMs: shareMs + graceMs,
+      signals: [signal, this.#closing.signal],
+      background,
+    };
+    try {
+      return await send(this.#transport, asked);
+    } catch (cause) {
+      signal?.throwIfAborted();
+      throw cause instanceof ExchangeError ? uncertainty(cause, endpoint) : cause;
+    }
+  }
+}
+
+interface Times {
+  /** How long this node may take. */
+  readonly shareMs: number;
+  /** How long the call may take from now. */
+  readonly leftMs: number;
+}
+
+/** The error is that of an answer that is no success, or why there is none. */
+type Ended<A> =
+  | { readonly kind: "answered"; readonly answer: A; readonly error: BalsaError | undefined }
+  | { readonly kind: "failed"; readonly answer: undefined; readonly error: BalsaError };
+
+/**
+ * Whether the node does not know the session in which the write has its number. No other write is sent in it then. The
+ * cluster has forgotten it. Or the node knows of no sessions at all: it has just started, or the cluster was restored.
+ */
+function hasSessionEnded(repetition: Repetition, error: BalsaError | undefined): boolean {
+  if (repetition.kind !== "numbered") return false;
+  if (error?.code !== "SESSION_EXPIRED" && error?.code !== "TOO_STALE") return false;
+  repetition.session.end();
+  return true;
+}
+
+/** The error of a call whose cluster was replaced. Throws the reason of the call's signal, which the change may have fired. */
+function replacedError(call: Call, cluster: KnownCluster, doubt?: BalsaError, mayBeApplied = false): BalsaError {
+  call.signal?.throwIfAborted();
+  const why = messageOf(cluster.replaced.reason);
+  if (doubt !== undefined) return new BalsaError(doubt.code, `${doubt.message}; then ${why}`, "unknown");
+  return new BalsaError("COMPACTED", why, mayBeApplied ? "unknown" : "not-applied");
+}
+
+/** What a call ends with that is not sent again; `doubt` is why an earlier attempt may have been applied. */
+function settled<A>(ended: Ended<A>, repetition: Repetition, doubt: BalsaError | undefined): A {
+  const { error } = ended;
+  if (error !== undefined && doubt !== undefined && !settles(repetition, error)) {
+    throw new BalsaError(error.code, `${error.message}; before that: ${doubt.message}`, "unknown");
+  }
+  if (ended.kind === "failed") throw ended.error;
+  return ended.answer;
+}
+
+/** Why a call has not come to an end yet. */
+class Failures {
+  /** The first failure that leaves open whether the call was applied. */
+  doubt: BalsaError | undefined;
+  #answered: BalsaError | undefined;
+  #silent: BalsaError | undefined;
+  readonly #unreachable = new Set<string>();
+
+  add(error: BalsaError, { answered, doubtful }: { readonly answered: boolean; readonly doubtful: boolean }): void {
+    if (doubtful && error.outcome === "unknown") this.doubt ??= error;
+    if (answered) this.#answered = error;
+    else if (error.code === "UNREACHABLE") this.#unreachable.add(error.message);
+    else this.#silent = error;
+  }
+
+  /** What the whole call is told: first that it may have been applied, then what a node said, then how nodes are silent. */
+  verdict(otherwise: string): BalsaError {
+    const known = this.doubt ?? this.#answered ?? this.#silent;
+    return known ?? new BalsaError("UNREACHABLE", [...this.#unreachable].join("; ") || otherwise);
+  }
+}
+
+function uncertainty(cause: ExchangeError, endpoint: URL): BalsaError {
+  const detail = `${baseOf(endpoint)}: ${cause.message}`;
+  if (!cause.sent) return new BalsaError("UNREACHABLE", detail);
+  return new BalsaError(cause.timedOut ? "TIMEOUT" : "CONNECTION_LOST", detail);
+}
+
+/** Twice as long after each round, by chance up to half of it less, so that clients do not come back all at once. */
+function pauseAfter(rounds: number, answer: Answer | OpenAnswer | undefined): number {
+  const wanted = Number(answer?.headers.get("retry-after") ?? 0) * 1000;
+  const backOffMs = Math.min(pauseMsMin * 2 ** (rounds - 1), pauseMsMax);
+  const leastMs = Number.isFinite(wanted) ? Math.min(wanted, pauseMsMax) : 0;
+  return Math.ceil(Math.max(backOffMs * (1 - Math.random() / 2), leastMs));
+}
+
+/** Throws an OptionError. */
+function checkedTimeout(timeoutMs: number): number {
+  if (typeof timeoutMs === "number" && timeoutMs >= 1 && timeoutMs <= timeoutMsMax) return timeoutMs;
+  throw new OptionError(`timeoutMs is ${shown(timeoutMs)}, and takes milliseconds from 1 to ${timeoutMsMax}`);
+}

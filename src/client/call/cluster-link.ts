@@ -1,0 +1,162 @@
+/**
+ * @module
+ * What the families of operations share: how they ask, what they make of refusals, and the newest revision that was
+ * seen.
+ */
+
+import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { bytesOf } from "../support/bytes.ts";
+import { pause } from "../support/timer.ts";
+import type { Answer, OpenAnswer } from "../transport/exchange.ts";
+import { type Call, type CallOptions, once, type Repetition, read, type WriteOptions } from "./call.ts";
+import type { Caller } from "./caller.ts";
+import type { KnownCluster } from "./known-cluster.ts";
+import { levelPairs, queryOf, type ReadOptions } from "./range.ts";
+import { errorOf, type JsonObject, jsonObjectOf, revisionIn } from "./response.ts";
+import { WriteNames } from "./write-names.ts";
+
+export interface LinkOptions {
+  /** Whether reads are answered no older than what this client has seen. */
+  readonly session: boolean;
+  /** Whether writes get a name that makes them safe to send again. */
+  readonly repeatWrites: boolean;
+}
+
+const followMsMax = 1_000;
+
+export class ClusterLink {
+  readonly #caller: Caller;
+  readonly #options: LinkOptions;
+  readonly #names: WriteNames | undefined;
+  /** Settles when all watches have begun that were asked for. */
+  #watchesBegin: Promise<unknown> | undefined;
+
+  constructor(caller: Caller, options: LinkOptions) {
+    this.#caller = caller;
+    this.#options = options;
+    this.#names = options.repeatWrites ? new WriteNames(() => this.#openSession()) : undefined;
+  }
+
+  /** Whether no call will ever be answered again. */
+  get closed(): boolean {
+    return this.#caller.closed;
+  }
+
+  /** The cluster that responded last. */
+  get cluster(): KnownCluster {
+    return this.#caller.clusters.current;
+  }
+
+  clusterOf(answer: Answer | OpenAnswer): KnownCluster {
+    return this.#caller.clusters.of(answer);
+  }
+
+  /** The answer, whatever its status. `path` is without the level. */
+  async read(path: string, pairs: readonly string[], options: ReadOptions, more: ReadExtras = {}): Promise<Answer> {
+    return this.#seen(await this.#caller.call(this.#readCall(path, pairs, options, more)));
+  }
+
+  /** A read that takes no level. */
+  async get(path: string, { signal, timeoutMs }: CallOptions, more: Pick<Call, "waits"> = {}): Promise<Answer> {
+    return await this.ask({ method: "GET", path, ...more, ...this.freshness({}), signal, timeoutMs });
+  }
+
+  /** As `read`, and a success is left open. */
+  async open(
+    path: string,
+    pairs: readonly string[],
+    options: ReadOptions,
+    more: ReadExtras = {},
+  ): Promise<Answer | OpenAnswer> {
+    return this.#seen(await this.#caller.open(this.#readCall(path, pairs, options, more)));
+  }
+
+  /** A call that changes nothing, as it is. */
+  async ask(call: Omit<Call, "repetition">): Promise<Answer> {
+    return this.#seen(await this.#caller.call({ ...call, repetition: read }));
+  }
+
+  /** As `ask`, and a success is left open. */
+  async openAs(call: Omit<Call, "repetition">): Promise<Answer | OpenAnswer> {
+    return this.#seen(await this.#caller.open({ ...call, repetition: read }));
+  }
+
+  /**
+   * Lets writes that are called from now on wait for the start of a watch, so that it misses none of them. They wait for
+   * a limited time only.
+   */
+  writesFollow(started: Promise<unknown>): void {
+    const begun = pause(followMsMax, undefined, { background: true, until: started });
+    const all = Promise.all([this.#watchesBegin, begun]).then(() => {
+      if (this.#watchesBegin === all) this.#watchesBegin = undefined;
+    });
+    this.#watchesBegin = all;
+  }
+
+  /** The answer to a write, under the key that it is given or one of its own. */
+  async write(call: Omit<Call, "repetition">, options: WriteOptions): Promise<Answer> {
+    const { idempotencyKey: key, signal, timeoutMs } = options;
+    const repetition: Repetition = key === undefined ? once : { kind: "keyed", key, own: false };
+    const names = key === undefined ? this.#names : undefined;
+    const follows = this.#watchesBegin;
+    return this.#seen(await this.#caller.call({ ...call, signal, timeoutMs, repetition, names, follows }));
+  }
+
+  /**
+   * Fails where a proxy, or a browser, does not let the field pass by which writes are named. A browser then says nothing
+   * more than that the connection failed, so it is not asked again at once.
+   */
+  async #openSession(): Promise<string> {
+    const headers = { "balsa-session": "new" };
+    const call = { method: "POST", path: "/session", headers, repetition: once } as const;
+    const { id } = jsonAt(await this.call({ ...call, urgent: true, background: true }), 201);
+    if (typeof id === "string") return id;
+    throw new BalsaError("INTERNAL", "the node opened a session without an id");
+  }
+
+  async call(call: Call): Promise<Answer> {
+    return this.#seen(await this.#caller.call(call));
+  }
+
+  /** What a read may not be older than. */
+  freshness({ minRevision, revision }: ReadOptions): Pick<Call, "minRevision" | "isMonotonic"> {
+    // What was at a revision does not change any more.
+    return { minRevision, isMonotonic: this.#options.session && revision === undefined };
+  }
+
+  #readCall(path: string, pairs: readonly string[], options: ReadOptions, more: ReadExtras): Call {
+    const { signal, timeoutMs } = options;
+    const full = queryOf(path, [...pairs, ...levelPairs(options)]);
+    return { method: "GET", path: full, ...more, ...this.freshness(options), repetition: read, signal, timeoutMs };
+  }
+
+  #seen<A extends Answer | OpenAnswer>(answer: A): A {
+    const text = answer.headers.get("balsa-revision");
+    const cluster = this.clusterOf(answer);
+    if (text !== undefined && /^\d{1,15}$/.test(text)) cluster.revision = Math.max(cluster.revision, Number(text));
+    return answer;
+  }
+}
+
+type ReadExtras = Pick<Call, "headers" | "cluster">;
+
+export function jsonBody(value: unknown): Uint8Array {
+  return bytesOf(JSON.stringify(value));
+}
+
+/** The answer, when it has this status; throws what it says otherwise. */
+export function expectStatus(answer: Answer, status: number): Answer {
+  if (answer.status === status) return answer;
+  throw answer.status >= 400
+    ? errorOf(answer)
+    : new BalsaError("INTERNAL", `the node answered ${answer.status}, and not ${status}`);
+}
+
+/** The JSON object of a success; throws what the answer says otherwise. */
+export function jsonAt(answer: Answer, status = 200): JsonObject {
+  return jsonObjectOf(expectStatus(answer, status));
+}
+
+export function storeRevisionOf(answer: Pick<Answer, "status" | "headers">): number {
+  return revisionIn(answer, "balsa-revision");
+}

@@ -1,0 +1,115 @@
+/**
+ * @module
+ * Waiting in line: whoever came first holds the place, and each waits for the one before it alone.
+ */
+
+import { BalsaError } from "../../base/errors/balsa-error.ts";
+import type { KeyHead } from "../api/item.ts";
+import type { ClusterLink } from "../call/cluster-link.ts";
+import { checkBytes, checkName, lifeMsOf } from "../check/value.ts";
+import type { StoreClient } from "../store-client.ts";
+import { joinSignals } from "../support/abort.ts";
+import { type KeyLike, textOf } from "../support/bytes.ts";
+import { OptionError } from "../support/option-error.ts";
+import { timerMsMax } from "../support/timer.ts";
+import { HeldPlace, type Place, putPlace } from "./held-key.ts";
+
+export interface QueueOptions {
+  /** How long the place is kept for a holder that is gone, as `"30s"`: 1 s to a year. Default 10 s. Not beside `ttlMs`. */
+  readonly ttl?: string | undefined;
+  /** The same in milliseconds. */
+  readonly ttlMs?: number | undefined;
+  /** Ends the waiting, which then throws the signal's reason; what is held already it does not touch. */
+  readonly signal?: AbortSignal | undefined;
+  /** How long to wait in line, at most; then `TIMEOUT`. No bound by default, 0 or less takes a free place or none. */
+  readonly waitMs?: number | undefined;
+}
+
+const ttlMsDefault = 10_000;
+
+/** The key below which all that wait for `name` stand; the name is escaped, so that none is the prefix of another. */
+export function lineOf(kind: "lock" | "election", name: string): string {
+  if (name === "") throw new OptionError(`a ${kind} needs a name`);
+  checkName(`the name of the ${kind}`, name);
+  checkBytes("the name", String(name));
+  return `balsa/${kind}/${encodeURIComponent(name)}/`;
+}
+
+/** Resolves when this is the first place in line. The place is given back when it throws. */
+export async function standInLine(
+  client: StoreClient,
+  link: ClusterLink,
+  line: string,
+  value: KeyLike,
+  options: QueueOptions,
+): Promise<HeldPlace> {
+  const untilMs = performance.now() + (options.waitMs ?? Number.POSITIVE_INFINITY);
+  const lease = await client.leases.hold(lifeMsOf(options) ?? ttlMsDefault, { signal: options.signal });
+  // Unless the lease is lost already, the current cluster granted it.
+  const own = { key: `${line}${lease.id}`, lease, cluster: link.cluster };
+  const ending = joinSignals([lease.lost, options.signal]);
+  try {
+    const { signal } = ending;
+    const place = { ...own, fence: await putPlace(link, own, value, { condition: "absent", signal }) };
+    for (;;) {
+      const { revision, before } = await lookAhead(client, line, place, signal);
+      lease.lost.throwIfAborted();
+      if (before === undefined) return new HeldPlace(link, place, revision);
+      await untilGone(client, before, { since: revision, untilMs, signal });
+    }
+  } catch (cause) {
+    await lease.release();
+    throw cause;
+  } finally {
+    ending.release();
+  }
+}
+
+/** Who stands right before, as of a revision; throws when this place itself is gone. */
+async function lookAhead(
+  client: StoreClient,
+  line: string,
+  { key, fence, lease }: Place,
+  signal: AbortSignal,
+): Promise<{ readonly revision: number; readonly before: KeyHead | undefined }> {
+  let before: KeyHead | undefined;
+  let own = false;
+  let page = await client.keysPage({ prefix: line }, { signal });
+  const { revision } = page;
+  for (;;) {
+    for (const head of page.items) {
+      if (head.createRevision === fence) own = true;
+      if (head.createRevision < fence && head.createRevision > (before?.createRevision ?? 0)) before = head;
+    }
+    if (page.cursor === undefined) break;
+    page = await client.keysPage({ prefix: line }, { cursor: page.cursor, signal });
+  }
+  if (own) return { revision, before };
+  throw new BalsaError("LEASE_NOT_FOUND", `the place ${key} is gone, and so is lease ${lease.id}`);
+}
+
+interface Waiting {
+  readonly since: number;
+  readonly untilMs: number;
+  readonly signal: AbortSignal;
+}
+
+/** Resolves when that key may be gone: the caller looks again. */
+async function untilGone(client: StoreClient, { key }: KeyHead, { since, untilMs, signal }: Waiting): Promise<void> {
+  const leftMs = untilMs - performance.now();
+  if (leftMs <= 0) throw new BalsaError("TIMEOUT", `${textOf(key)} is still before this one`, "not-applied");
+  const changes = client.watch({ key }, { since, signal });
+  // A timer cannot wait for longer.
+  const timer = Number.isFinite(leftMs)
+    ? setTimeout(() => void changes.return(), Math.min(Math.ceil(leftMs), timerMsMax))
+    : undefined;
+  try {
+    for await (const change of changes) if (change.kind === "delete") return;
+  } catch (cause) {
+    signal.throwIfAborted();
+    // What comes next is forgotten.
+    if (!(cause instanceof BalsaError) || cause.code !== "COMPACTED") throw cause;
+  } finally {
+    clearTimeout(timer);
+  }
+}

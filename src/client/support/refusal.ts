@@ -1,0 +1,80 @@
+/**
+ * @module
+ * What a call is refused with before anything is sent, and how errors name the call that they belong to.
+ */
+
+import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { quoted } from "../../base/errors/secret.ts";
+import { OptionError } from "./option-error.ts";
+
+const lengthMax = 100;
+const fieldsMax = 4;
+
+export function refusal(why: string): BalsaError {
+  return new BalsaError("BAD_REQUEST", why);
+}
+
+/** What an error says beside the call that it names. */
+const ownWords = new WeakMap<BalsaError | OptionError, string>();
+
+/**
+ * The error, with the call and what it was given before its own words: `put("visits"): …`. Of calls within calls, the
+ * outermost is named: that is the one in the program.
+ */
+export function named(cause: unknown, call: string, given?: unknown): unknown {
+  if (!(cause instanceof BalsaError || cause instanceof OptionError)) return cause;
+  const name = given === undefined ? call : `${call}(${shown(given)})`;
+  if (cause.message.startsWith(name)) return cause;
+  const words = ownWords.get(cause) ?? cause.message;
+  const message = `${name}: ${words}`;
+  const error =
+    cause instanceof OptionError ? new OptionError(message) : new BalsaError(cause.code, message, cause.outcome);
+  ownWords.set(error, words);
+  return error;
+}
+
+/** What the error says, for who has called no function but typed a command. */
+export function withoutCall(error: BalsaError): string {
+  return ownWords.get(error) ?? error.message;
+}
+
+/** Does the work; an error of it names the call. */
+export async function about<T>(call: string, given: unknown, work: () => Promise<T>): Promise<T> {
+  try {
+    return await work();
+  } catch (cause) {
+    throw named(cause, call, given);
+  }
+}
+
+/** A value as a program would write it, cut short, and without what may be a secret. */
+export function shown(value: unknown): string {
+  if (typeof value === "string") return quoted(value, lengthMax);
+  if (typeof value === "function") return "a function";
+  if (typeof value !== "object" || value === null) return String(value);
+  if (isBytes(value)) return shownBytes(value);
+  if (Array.isArray(value)) return "an array";
+  const tag = Object.prototype.toString.call(value).slice(8, -1);
+  if (tag !== "Object") return `${/^[AEIOU]/.test(tag) ? "an" : "a"} ${tag}`;
+  const fields = Object.entries(value).filter(([, field]) => field !== undefined);
+  const texts = fields.slice(0, fieldsMax).map(([name, field]) => `${name}: ${isPlain(field) ? "{…}" : shown(field)}`);
+  return texts.length === 0 ? "{}" : `{ ${texts.join(", ")}${fields.length > fieldsMax ? ", …" : ""} }`;
+}
+
+/** Of any realm: test runners such as Jest have their own Uint8Array. */
+export function isBytes(value: unknown): value is Uint8Array {
+  return Object.prototype.toString.call(value) === "[object Uint8Array]";
+}
+
+function isPlain(value: unknown): boolean {
+  return Object.prototype.toString.call(value) === "[object Object]";
+}
+
+function shownBytes(bytes: Uint8Array): string {
+  try {
+    return shown(new TextDecoder("utf-8", { fatal: true }).decode(bytes));
+  } catch {
+    const head = [...bytes.subarray(0, 16)].map((byte) => byte.toString(16).padStart(2, "0")).join("");
+    return `<${head}${bytes.length > 16 ? "…" : ""}>`;
+  }
+}

@@ -1,0 +1,135 @@
+/**
+ * @module
+ * The client's requests over fetch: browsers, workers, Deno, Bun.
+ */
+
+import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { isError } from "../../base/errors/caught.ts";
+import { clusterIdHeader } from "../call/known-cluster.ts";
+import { baseOf } from "./endpoints.ts";
+import { type Transport, type TransportAnswer, TransportError, type TransportRequest, wordsOf } from "./transport.ts";
+
+export class FetchTransport implements Transport {
+  readonly protocols = ["http:", "https:"] as const;
+  /** Endpoints that know `Balsa-Cluster-Id`. A node of an older release would fail a browser's preflight for it. */
+  readonly #endpointsWithId = new Set<string>();
+
+  async request(asked: TransportRequest): Promise<TransportAnswer> {
+    const { method, endpoint, path, body, ending } = asked;
+    const headers = { ...asked.headers };
+    const base = baseOf(endpoint);
+    if (!this.#endpointsWithId.has(base)) delete headers[clusterIdHeader];
+    const aborting = new AbortController();
+    ending.onEnd(() => aborting.abort(ending.reason));
+    if (typeof fetch !== "function")
+      throw new BalsaError(
+        "BAD_REQUEST",
+        "there is no fetch here; in Node.js, import balsa/client without the condition browser",
+      );
+    const url = urlOf(base, path);
+    // What a cache has is never newer than what the store has. A redirect is followed by the client, if at all.
+    const options = { method, headers, signal: aborting.signal, redirect: "manual", ...cacheOption } as const;
+    let response: Response;
+    try {
+      response = await fetch(url, body === undefined ? options : { ...options, body: body as Uint8Array<ArrayBuffer> });
+    } catch (cause) {
+      throw failureOf(cause);
+    }
+    if (response.type === "opaqueredirect")
+      throw new BalsaError("INTERNAL", `${base} redirects, and a browser does not say where to`);
+    if (response.headers.has(clusterIdHeader)) this.#endpointsWithId.add(base);
+    else if (response.ok) this.#endpointsWithId.delete(base);
+    return new FetchAnswer(response);
+  }
+
+  /** The platform keeps the connections, and ends them. */
+  close(): void {
+    return undefined;
+  }
+}
+
+/** Some platforms have no cache, and refuse the option. */
+const cacheOption = typeof Request === "function" && "cache" in Request.prototype ? { cache: "no-store" } : {};
+
+class FetchAnswer implements TransportAnswer {
+  readonly status: number;
+  readonly headers: ReadonlyMap<string, string>;
+  readonly #response: Response;
+
+  constructor(response: Response) {
+    this.status = response.status;
+    this.headers = new Map(response.headers);
+    this.#response = response;
+  }
+
+  /** Read by hand: not every browser's streams can be iterated. */
+  get chunks(): AsyncIterable<Uint8Array> {
+    return chunksOf(this.#response);
+  }
+
+  async whole(bytesMax: number): Promise<Uint8Array> {
+    const chunks: Uint8Array[] = [];
+    let bytes = 0;
+    for await (const chunk of this.chunks) {
+      bytes += chunk.byteLength;
+      if (bytes > bytesMax) throw new TransportError("the answer is too large", true);
+      chunks.push(chunk);
+    }
+    const [only, more] = chunks;
+    if (only !== undefined && more === undefined) return only;
+    const body = new Uint8Array(bytes);
+    let at = 0;
+    for (const chunk of chunks) {
+      body.set(chunk, at);
+      at += chunk.byteLength;
+    }
+    return body;
+  }
+}
+
+async function* chunksOf({ body }: Response): AsyncGenerator<Uint8Array, void, void> {
+  if (body === null) return;
+  const reader = body.getReader();
+  try {
+    for (;;) {
+      const { done, value } = await reader.read();
+      if (done) return;
+      yield value;
+    }
+  } catch (cause) {
+    throw new TransportError(isError(cause) ? wordsOf(cause) : String(cause), true);
+  } finally {
+    reader.cancel().catch(() => undefined);
+  }
+}
+
+const dots = /\/(?:\.|%2e){1,2}(?=\/|$)/i;
+
+/**
+ * URLs drop segments of dots, escaped or not. So the slashes of such a key are escaped, which to a node is the same.
+ * Throws a BalsaError `BAD_REQUEST` for the keys `.` and `..`, which have no slash.
+ */
+function urlOf(base: string, target: string): string {
+  const [path = "", query] = target.split("?", 2);
+  const end = query === undefined ? "" : `?${query}`;
+  if (!dots.test(path)) return `${base}${path}${end}`;
+  const [, family = "", rest = ""] = /^(\/[^/]*\/)(.*)$/.exec(path) ?? [];
+  if (!rest.includes("/")) throw new BalsaError("BAD_REQUEST", "fetch cannot ask for the keys . and ..");
+  return `${base}${family}${rest.replaceAll("/", "%2F")}${end}`;
+}
+
+/** How Node, Bun and Deno say that there never was a connection. Browsers do not tell. */
+const neverConnected = /^(?:ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UND_ERR_CONNECT_TIMEOUT|ConnectionRefused)$/;
+const connecting = /^(?:connect|getaddrinfo|bind)$/;
+
+function failureOf(error: unknown): unknown {
+  if (!isError(error)) return error;
+  const cause: Error = isError(error.cause) ? error.cause : error;
+  const code = "code" in cause ? String(cause.code) : "";
+  const call = "syscall" in cause ? String(cause.syscall) : "";
+  const why = wordsOf(cause);
+  const unsent = neverConnected.test(code) || connecting.test(call) || /\(Connect\)/.test(why);
+  const isBrowsers = cause === error && code === "";
+  const hint = "; is the node up, and does its --cors-origin name the origin of this page?";
+  return new TransportError(isBrowsers ? `${why}${hint}` : why, !unsent);
+}

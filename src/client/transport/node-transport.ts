@@ -1,0 +1,208 @@
+/**
+ * @module
+ * The client's requests over node:http, and with TLS over node:https, which is loaded for the first of them.
+ */
+
+import { Agent, type ClientRequest, type IncomingMessage, request as startRequest } from "node:http";
+import type { AgentOptions, Agent as SecureAgent } from "node:https";
+import type { SecureContext } from "node:tls";
+import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { messageOf } from "../../base/errors/caught.ts";
+import { fileErrorReason, shownPath } from "../../base/errors/secret.ts";
+import type { TlsOptions } from "../support/tls-options.ts";
+import { portOf, prefixOf } from "./endpoints.ts";
+import { isTlsAnswer, refusesClient, tlsFailureOf } from "./tls-failure.ts";
+import { type Transport, type TransportAnswer, TransportError, type TransportRequest, wordsOf } from "./transport.ts";
+
+/** A machine that is gone does not refuse a connection; it just never answers. */
+const connectMsMax = 1_000;
+
+export class NodeTransport implements Transport {
+  readonly protocols = ["http:", "https:"] as const;
+  readonly #options: AgentOptions;
+  readonly #tls: TlsOptions;
+  readonly #agent: Agent;
+  #secureAgent: Promise<SecureAgent> | undefined;
+
+  constructor(options: AgentOptions = {}, tls: TlsOptions = {}) {
+    this.#options = { keepAlive: true, ...options };
+    this.#tls = tls;
+    this.#agent = new Agent(this.#options);
+  }
+
+  request(asked: TransportRequest): Promise<TransportAnswer> {
+    if (asked.endpoint.protocol === "http:") return send(asked, this.#agent);
+    this.#secureAgent ??= makeSecureAgent(this.#options, this.#tls).catch((cause: unknown) => {
+      this.#secureAgent = undefined; // The files may be there for the next request.
+      throw cause;
+    });
+    return this.#secureAgent.then(async (agent) => {
+      try {
+        return await send(asked, agent);
+      } catch (cause) {
+        if (cause instanceof TransportError && !cause.sent) await readAgain(agent, this.#tls);
+        throw cause;
+      }
+    });
+  }
+
+  close(): void {
+    this.#agent.destroy();
+    this.#secureAgent?.then((agent) => agent.destroy()).catch(() => undefined);
+  }
+}
+
+/** Rejects with a BalsaError `BAD_REQUEST` for certificates and keys that cannot be used. */
+async function makeSecureAgent(options: AgentOptions, tls: TlsOptions): Promise<SecureAgent> {
+  const https = await import("node:https");
+  try {
+    // Read once, not for each connection.
+    return new https.Agent({ ...options, secureContext: await readContext(tls) });
+  } catch (cause) {
+    throw new BalsaError("BAD_REQUEST", `the certificates or the key in tls cannot be used: ${messageOf(cause)}`);
+  }
+}
+
+/**
+ * No connection was made. The cluster may have another authority by now, and the files may have been replaced: they hold
+ * for the next connections, unless they cannot be used.
+ */
+async function readAgain(agent: SecureAgent, tls: TlsOptions): Promise<void> {
+  if (![tls.ca, tls.cert, tls.key].some(isPath)) return;
+  agent.options.secureContext = await readContext(tls).catch(() => agent.options.secureContext);
+}
+
+async function readContext(tls: TlsOptions): Promise<SecureContext> {
+  const { createSecureContext } = await import("node:tls");
+  const [ca, cert, key] = await Promise.all([tls.ca, tls.cert, tls.key].map(pemOf));
+  // An intermediate CA is trusted without its root. Without `ca`, the default trust store stays as it is.
+  return createSecureContext({ ca, cert, key, allowPartialTrustChain: ca !== undefined });
+}
+
+async function pemOf(source: string | Uint8Array | undefined): Promise<string | undefined> {
+  if (source === undefined) return undefined;
+  const bytes = isPath(source) ? await readPath(source) : Buffer.from(source);
+  // Of files that were put together without a line end between them, OpenSSL would read the first alone.
+  return bytes.toString("latin1").replaceAll("----------BEGIN ", "-----\n-----BEGIN ");
+}
+
+async function readPath(path: string): Promise<Buffer> {
+  const { readFile } = await import("node:fs/promises");
+  return await readFile(path).catch((cause: unknown) => {
+    throw new Error(`${fileErrorReason(cause) ?? "it cannot be read"}: ${shownPath(path)}`);
+  });
+}
+
+function isPath(source: string | Uint8Array | undefined): source is string {
+  return typeof source === "string" && !source.includes("-----BEGIN ");
+}
+
+function send(asked: TransportRequest, agent: Agent): Promise<TransportAnswer> {
+  return new Promise((resolve, reject) => {
+    const isSecure = asked.endpoint.protocol === "https:";
+    const request = start(asked, agent);
+    let sent = false;
+    // Both listeners stay for as long as the request lives: an error that comes late has to find one.
+    request.on("error", (error) => reject(failureOf(error, asked.endpoint, sent)));
+    request.on("response", (response) => resolve(new NodeAnswer(response)));
+    const connecting = setTimeout(() => {
+      if (!sent) request.destroy(new Error(`no connection within ${connectMsMax} ms`));
+    }, connectMsMax);
+    if (asked.background) connecting.unref();
+    request.on("close", () => clearTimeout(connecting));
+    request.on("socket", (socket) => {
+      if (asked.background) socket.unref();
+      const connected = (): void => {
+        sent = true;
+        clearTimeout(connecting);
+      };
+      if (socket.connecting) {
+        // The machine is there: a handshake may take several ways there and back, and a busy node.
+        socket.once("connect", () => clearTimeout(connecting));
+        // With TLS, nothing of the request leaves before the node is known by its certificate.
+        socket.once(isSecure ? "secureConnect" : "connect", connected);
+      }
+      // One that failed at once, without a network for example, never was a connection.
+      else if (!socket.destroyed) connected();
+    });
+    asked.ending.onEnd(() => void request.destroy(asked.ending.reason));
+    try {
+      request.end(asked.body);
+    } catch (cause) {
+      request.destroy();
+      throw new BalsaError("BAD_REQUEST", `the body cannot be sent: ${String(cause)}`);
+    }
+  });
+}
+
+function start({ endpoint, method, path, headers, body }: TransportRequest, agent: Agent): ClientRequest {
+  const { protocol } = endpoint;
+  const length = body === undefined ? {} : { "content-length": String(body.byteLength) };
+  const to = { protocol, host: hostOf(endpoint), port: portOf(endpoint), path: `${prefixOf(endpoint)}${path}` };
+  try {
+    return startRequest({ agent, ...to, method, headers: { ...headers, ...length } });
+  } catch (cause) {
+    throw new BalsaError("BAD_REQUEST", `the request cannot be sent: ${String(cause)}`);
+  }
+}
+
+function hostOf({ hostname }: URL): string {
+  return hostname.replace(/^\[|\]$/g, "");
+}
+
+function failureOf(error: Error, endpoint: URL, sent: boolean): TransportError {
+  if (endpoint.protocol === "https:")
+    return new TransportError(tlsFailureOf(error, hostOf(endpoint)) ?? wordsOf(error), sent && !refusesClient(error));
+  if (isTlsAnswer(error)) return new TransportError("this port speaks TLS: its endpoint begins with https://", false);
+  return new TransportError(wordsOf(error), sent);
+}
+
+class NodeAnswer implements TransportAnswer {
+  readonly status: number;
+  readonly headers: ReadonlyMap<string, string>;
+  readonly chunks: AsyncIterable<Uint8Array>;
+  readonly #response: IncomingMessage;
+  #failure: Error | undefined;
+
+  constructor(response: IncomingMessage) {
+    this.status = response.statusCode ?? 0;
+    this.headers = firstValues(response.headers);
+    this.chunks = response;
+    this.#response = response;
+    // Between the head and the body, and between two reads, nobody else listens.
+    response.on("error", (error) => {
+      this.#failure ??= error;
+    });
+  }
+
+  whole(bytesMax: number): Promise<Uint8Array> {
+    const response = this.#response;
+    return new Promise((resolve, reject) => {
+      const fail = (): void => {
+        const why = this.#failure === undefined ? "the answer broke off" : wordsOf(this.#failure);
+        reject(new TransportError(why, true));
+      };
+      if (response.destroyed) return fail();
+      const chunks: Uint8Array[] = [];
+      let bytes = 0;
+      response.on("data", (chunk: Uint8Array) => {
+        bytes += chunk.byteLength;
+        if (bytes > bytesMax) response.destroy(new Error("the answer is too large"));
+        else chunks.push(chunk);
+      });
+      response.on("end", () => resolve(Buffer.concat(chunks)));
+      response.on("close", () => {
+        if (!response.readableEnded) fail();
+      });
+    });
+  }
+}
+
+function firstValues(headers: Readonly<Record<string, string | string[] | undefined>>): Map<string, string> {
+  const values = new Map<string, string>();
+  for (const [name, value] of Object.entries(headers)) {
+    const first = Array.isArray(value) ? value[0] : value;
+    if (first !== undefined) values.set(name, first);
+  }
+  return values;
+}

@@ -1,0 +1,160 @@
+/**
+ * @module
+ * Backups that a node makes by itself: one after the other into a directory, the oldest removed.
+ *
+ * What is there decides what is due. So a restart neither skips a backup nor makes one more, and nothing is removed
+ * before there is a newer one.
+ */
+
+import { readdir, rm, stat } from "node:fs/promises";
+import { join } from "node:path";
+import { setTimeout } from "node:timers/promises";
+import type { Board } from "../../actors/runtime/shared-counters.ts";
+import { messageOf } from "../../base/errors/caught.ts";
+import type { BalsaClient } from "../../client/balsa-client.ts";
+import { openModeWarning } from "../../storage/backup/open-mode.ts";
+import { makeDirectoryDurably } from "../../storage/disk/files.ts";
+import type { BackupPlan } from "../options/backup-plan.ts";
+import type { BalsaNode, LogLine } from "../options/options.ts";
+import { saveBackup, unfinishedPattern } from "./save-backup.ts";
+
+export interface BackupSource {
+  readonly nodeId: string;
+  /** Asks the cluster for a backup. */
+  readonly request: () => Promise<AsyncIterable<Uint8Array>>;
+  readonly say: (level: LogLine["level"], message: string, fields: LogLine["fields"]) => void;
+  /** Told when the newest backup was made, in milliseconds since 1970, each time that it is looked for. */
+  readonly onNewest: (timeMs: number) => void;
+  /** Ends it, also in the middle of a backup. */
+  readonly signal: AbortSignal;
+}
+
+/** Tests have their own. */
+export interface WallClock {
+  now(): number;
+  /** Over at once when the signal aborts. */
+  pause(ms: number, signal: AbortSignal): Promise<void>;
+}
+
+const processClock: WallClock = {
+  now: () => Date.now(),
+  pause: (ms, signal) => setTimeout(ms, undefined, { signal, ref: false }).catch(() => undefined),
+};
+
+/** After a failure; a leader is elected long before. */
+const retryMs = 60_000;
+/** The clock may be set meanwhile, and a timer takes no more than 24 days. */
+const pauseMsMax = 60 * 60 * 1000;
+const ending = ".balsa";
+
+/** Makes backups once the node is ready, until it ends. */
+export function scheduleBackups(
+  node: BalsaNode & { readonly board: Board; makeClient(): BalsaClient },
+  plan: BackupPlan,
+  log: (line: LogLine) => void,
+): void {
+  const { board } = node;
+  board.set("backupsScheduled", 1);
+  const onNewest = (timeMs: number): void => board.set("backupAtMs", timeMs);
+  const ending = new AbortController();
+  const { signal } = ending;
+  const end = (): void => ending.abort();
+  node.closed.then(end, end);
+  const client = node.makeClient();
+  const request = (): Promise<AsyncIterable<Uint8Array>> => client.snapshot({ signal, tokens: plan.tokens === true });
+  const say: BackupSource["say"] = (level, message, fields) => log({ level, actor: "main", message, fields });
+  node
+    .ready()
+    .then(() => keepBackups(plan, { nodeId: node.id, request, say, onNewest, signal }))
+    // A node that ends before it is ready says so itself.
+    .catch(() => undefined)
+    .finally(() => client.close());
+}
+
+/** Resolves once the signal has aborted; never rejects. */
+export async function keepBackups(
+  plan: BackupPlan,
+  source: BackupSource,
+  clock: WallClock = processClock,
+): Promise<void> {
+  const { signal, say } = source;
+  // A directory that is missing or unusable is handled below.
+  await warnIfOpen(plan, source, clock).catch(() => undefined);
+  while (!signal.aborted) {
+    let pauseMs = 0;
+    try {
+      pauseMs = await untilDue(plan, source, clock);
+      if (pauseMs <= 0) await backUp(plan, source, clock);
+    } catch (cause) {
+      if (signal.aborted) return;
+      say("error", `no backup could be made in ${plan.directory}: ${messageOf(cause)}`, { retryMs });
+      pauseMs = retryMs;
+    }
+    if (pauseMs > 0) await clock.pause(Math.min(pauseMs, pauseMsMax), signal);
+  }
+}
+
+/** Logs one warning for the directory, and one for the first of this node's backups that other users can access. */
+async function warnIfOpen({ directory }: BackupPlan, { nodeId, say }: BackupSource, clock: WallClock): Promise<void> {
+  const backups = await backupsIn(directory, nodeId, clock);
+  const ofDirectory = openModeWarning(`the backup directory ${directory}`, await stat(directory));
+  if (ofDirectory !== null) say("warn", ofDirectory, {});
+  for (const { name } of backups) {
+    const path = join(directory, name);
+    const warning = openModeWarning(`the backup ${path}`, await stat(path));
+    if (warning !== null) return say("warn", warning, {});
+  }
+}
+
+/** Milliseconds until the newest backup is old enough; 0 and below: now. */
+async function untilDue(
+  { directory, everyMs }: BackupPlan,
+  { nodeId, onNewest }: BackupSource,
+  clock: WallClock,
+): Promise<number> {
+  await makeDirectoryDurably(directory);
+  const newest = (await backupsIn(directory, nodeId, clock)).at(-1);
+  if (newest === undefined) return 0;
+  onNewest(newest.timeMs);
+  return newest.timeMs + everyMs - clock.now();
+}
+
+async function backUp({ directory, keep }: BackupPlan, source: BackupSource, clock: WallClock): Promise<void> {
+  const { nodeId, request, say } = source;
+  await removeUnfinished(directory, nodeId);
+  const path = join(directory, nameOf(nodeId, clock.now()));
+  const { revision, keys, bytes } = await saveBackup(path, request);
+  say("info", `a backup of revision ${revision} was written to ${path}`, { keys, bytes });
+  for (const { name } of (await backupsIn(directory, nodeId, clock)).slice(0, -keep)) await rm(join(directory, name));
+}
+
+/** `n1-20260102T030405Z.balsa`: nodes may share a directory. */
+function nameOf(nodeId: string, timeMs: number): string {
+  const time = new Date(timeMs).toISOString().replace(/[-:]|\.\d+/g, "");
+  return `${nodeId}-${time}${ending}`;
+}
+
+interface FoundBackup {
+  readonly name: string;
+  readonly timeMs: number;
+}
+
+/** This node's, the oldest first. Those from the future were made before the clock was set back: they count as old. */
+async function backupsIn(directory: string, nodeId: string, clock: WallClock): Promise<readonly FoundBackup[]> {
+  const found: FoundBackup[] = [];
+  for (const name of await readdir(directory)) {
+    const time = /(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z\.balsa$/.exec(name);
+    const [, year, month, day, hour, minute, second] = time ?? [];
+    const timeMs = Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`);
+    if (!Number.isNaN(timeMs) && name === nameOf(nodeId, timeMs))
+      found.push({ name, timeMs: timeMs > clock.now() ? 0 : timeMs });
+  }
+  return found.sort((one, other) => one.timeMs - other.timeMs);
+}
+
+/** What an earlier process has left. */
+async function removeUnfinished(directory: string, nodeId: string): Promise<void> {
+  for (const name of await readdir(directory)) {
+    if (name.startsWith(`${nodeId}-`) && unfinishedPattern.test(name)) await rm(join(directory, name), { force: true });
+  }
+}

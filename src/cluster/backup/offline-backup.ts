@@ -1,0 +1,104 @@
+/**
+ * @module
+ * `balsa snapshot save --data`: a backup from the directory of a stopped node, which needs no quorum.
+ *
+ * Opening a log or a state writes to it. So both are opened on a copy, and the directory may be full or read-only.
+ */
+
+import { existsSync } from "node:fs";
+import { mkdtemp, realpath, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { applyWholeLog } from "../../actors/raft/whole-log.ts";
+import { LostDataError, StartError, StorageError } from "../../base/errors/balsa-error.ts";
+import type { WholeBackup } from "../../storage/backup/backup-file.ts";
+import { backupPieces } from "../../storage/backup/pieces.ts";
+import { layOut, readIdentity, recoveryIn } from "../../storage/directory/data-directory.ts";
+import { copyPart } from "../../storage/disk/copy.ts";
+import { errorCode } from "../../storage/disk/files.ts";
+import { restoreLostIdentity } from "../../storage/log/lost-identity.ts";
+import { readRecord } from "../heal/record.ts";
+import { whileAtRest } from "../host/directory-claim.ts";
+import { type LogHere, withLogHere } from "../offline/inline-log.ts";
+import { withStoreHere } from "../offline/inline-store.ts";
+import { defaults } from "../options/defaults.ts";
+import { type BackupTarget, saveBackup } from "./save-backup.ts";
+
+export interface OfflineBackupOptions {
+  /** The directory of a stopped node. */
+  readonly data: string;
+  /** Where to write. The copy of the directory lies beside a file, and in the temporary directory for a stream. */
+  readonly path: BackupTarget;
+  readonly withTokens: boolean;
+  readonly onBytes: (bytes: number) => void;
+  readonly signal: AbortSignal;
+}
+
+export interface OfflineBackup extends WholeBackup {
+  /** What is wrong with the directory, so that the backup may lack writes that the node acknowledged; null: nothing. */
+  readonly loss: string | null;
+}
+
+const copiedParts = ["identity.json", "begun", "watermark", "log", "state", "snapshots"];
+
+/**
+ * Saves the state with every entry of the log applied. A stopped node cannot tell which of its last entries are committed,
+ * so writes with an unknown outcome may be included. Throws a StartError if the directory is in use or holds no node, a
+ * StorageError when a disk fails, and the signal's reason.
+ */
+export async function saveOfflineBackup(options: OfflineBackupOptions): Promise<OfflineBackup> {
+  const { data, path } = options;
+  const beside = typeof path === "string" ? path : join(tmpdir(), "balsa");
+  const copy = await mkdtemp(`${beside}.copy-`).catch((cause: unknown) => {
+    throw new StorageError(`cannot write ${beside}: ${errorCode(cause)}`, { cause });
+  });
+  try {
+    const recordedLoss = await whileAtRest(data, async (root) => {
+      await copyNode(root, copy, options.signal);
+      return (await readRecord(root)).loss;
+    });
+    const saved = await saveCopy(await realpath(copy), options);
+    return { ...saved, loss: saved.loss ?? recordedLoss };
+  } finally {
+    await rm(copy, { recursive: true, force: true });
+  }
+}
+
+async function copyNode(root: string, copy: string, signal: AbortSignal): Promise<void> {
+  if ((await readIdentity(recoveryIn(root))) !== null)
+    throw new StartError(`a recovery of ${root} was interrupted: run balsa recover --data ${root} again`);
+  for (const name of copiedParts) {
+    if (existsSync(join(root, name))) await copyPart(join(root, name), join(copy, name), signal);
+  }
+  signal.throwIfAborted();
+}
+
+async function saveCopy(copy: string, options: OfflineBackupOptions): Promise<OfflineBackup> {
+  const { data, path, withTokens, signal } = options;
+  await restoreLostIdentity(copy);
+  const identity = await readIdentity(copy);
+  if (identity === null) throw new StartError(`${data} holds no node: identity.json is missing`);
+  const { logDirectory, watermarkFile, stateDirectory, snapshotDirectory } = await layOut(copy, identity);
+  const { historyBytesMax } = defaults;
+  const storeConfig = { identity, stateDirectory, snapshotDirectory, logDirectory, origin: 0, historyBytesMax };
+  const onBytes = (bytes: number): void => {
+    signal.throwIfAborted();
+    options.onBytes(bytes);
+  };
+  const saveWith = (log: LogHere | null, loss: string | null): Promise<OfflineBackup> =>
+    withStoreHere(storeConfig, async (store) => {
+      if (log !== null) await applyWholeLog(log, store);
+      return await store.withMoment(async (moment) => {
+        if (moment.appliedIndex === 0) throw new StartError(`${data} holds no data: ${loss ?? "its log is empty"}`);
+        const pieces = backupPieces(moment, { clusterId: identity.clusterId, withTokens });
+        return { ...(await saveBackup(path, async () => pieces, onBytes)), loss };
+      });
+    });
+  try {
+    const logConfig = { identity, dataDirectory: copy, directory: logDirectory, watermarkFile };
+    return await withLogHere(logConfig, (log) => saveWith(log, null));
+  } catch (cause) {
+    if (!(cause instanceof LostDataError)) throw cause;
+    return await saveWith(null, cause.message.replaceAll(copy, data));
+  }
+}

@@ -1,0 +1,94 @@
+/**
+ * @module
+ * Writes a backup to a file that is whole or not there, or to a stream.
+ */
+
+import { randomBytes } from "node:crypto";
+import { type FileHandle, open, rm, stat } from "node:fs/promises";
+import { StorageError } from "../../base/errors/balsa-error.ts";
+import { copyBackup, readBackup, type WholeBackup } from "../../storage/backup/backup-file.ts";
+import { errorCode, privateFileMode, renameDurably } from "../../storage/disk/files.ts";
+
+/** What an unfinished file is called beside the name that it is to get. */
+export const unfinishedPattern: RegExp = /\.[0-9a-f]{8}\.unfinished$/;
+
+/** Stdout or a pipe. The backup is verified as it passes, so a failure leaves a part of it there. */
+export interface BackupSink {
+  readonly write: (chunk: Uint8Array) => Promise<void>;
+  /** Called after the last byte. */
+  readonly sync: () => void;
+}
+
+/** A path, or a stream. */
+export type BackupTarget = string | BackupSink;
+
+type BackupRequest = () => Promise<AsyncIterable<Uint8Array>>;
+
+/** Throws a StorageError when the disk fails, a BackupFormatError for bytes that are no backup, and what `request` throws. */
+export async function saveBackup(
+  target: BackupTarget,
+  request: BackupRequest,
+  onBytes: (bytes: number) => void = () => undefined,
+): Promise<WholeBackup> {
+  if (typeof target === "string") return await saveToFile(target, request, onBytes);
+  const pieces = await request();
+  let bytes = 0;
+  const saved = await copyBackup({ name: "the backup", read: () => pieces }, async (piece) => {
+    await target.write(piece);
+    bytes += piece.byteLength;
+    onBytes(bytes);
+  });
+  target.sync();
+  return saved;
+}
+
+/**
+ * `request` asks for the bytes once the file can be written. They go to a temporary name beside `path`, are synced, read
+ * again and verified; only then does the file get its name, in place of one that had it. Durable when it resolves.
+ */
+async function saveToFile(
+  path: string,
+  request: BackupRequest,
+  onBytes: (bytes: number) => void,
+): Promise<WholeBackup> {
+  const found = await stat(path).catch(() => undefined);
+  if (found?.isFile() === false) throw new StorageError(`cannot write ${path}: it is no file`);
+  const temporary = `${path}.${randomBytes(4).toString("hex")}.unfinished`;
+  const file = await writing(path, () => open(temporary, "wx", privateFileMode));
+  try {
+    try {
+      await fill(path, file, await request(), onBytes);
+    } finally {
+      await file.close();
+    }
+    const saved = await readBackup(temporary, () => undefined);
+    await renameDurably(temporary, path);
+    return saved;
+  } catch (cause) {
+    await rm(temporary, { force: true });
+    throw cause;
+  }
+}
+
+async function fill(
+  path: string,
+  file: FileHandle,
+  pieces: AsyncIterable<Uint8Array>,
+  onBytes: (bytes: number) => void,
+): Promise<void> {
+  let bytes = 0;
+  for await (const piece of pieces) {
+    await writing(path, () => file.writeFile(piece));
+    bytes += piece.byteLength;
+    onBytes(bytes);
+  }
+  await writing(path, () => file.sync());
+}
+
+async function writing<Result>(path: string, call: () => Promise<Result>): Promise<Result> {
+  try {
+    return await call();
+  } catch (cause) {
+    throw new StorageError(`cannot write ${path}: ${errorCode(cause)}`, { cause });
+  }
+}

@@ -1,0 +1,108 @@
+/**
+ * @module
+ * Exclusive use of a data directory, by a node or by a command that needs the node to be stopped.
+ */
+
+import { mkdtemp, open, readdir, realpath, rm, symlink } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { StartError } from "../../base/errors/balsa-error.ts";
+import { explainOpenFailure } from "../../storage/directory/data-directory.ts";
+import { errorCode } from "../../storage/disk/files.ts";
+import { type SystemLock, tryLockDirectory } from "../../storage/disk/system-lock.ts";
+import { loadLevel } from "../package-files.ts";
+
+/** On the global object, since a program can hold this module twice: bundled, and as the package. */
+const key = Symbol.for("balsa.directories");
+const global = globalThis as { [key]?: Map<string, string> };
+
+/** Node ids by real path. Older releases in the same process use this map, and no system lock. */
+function nodesHere(): Map<string, string> {
+  return (global[key] ??= new Map<string, string>());
+}
+
+/** Locks the directory of this real path for a node. Throws a StartError while it is in use. */
+export async function claimDirectory(path: string, nodeId: string): Promise<SystemLock> {
+  const claimed = nodesHere();
+  const owner = claimed.get(path);
+  if (owner !== undefined) {
+    throw new StartError(
+      `node ${owner} of this program uses ${path}: wait for its close() first, or give each node a data directory of its own`,
+    );
+  }
+  claimed.set(path, nodeId);
+  try {
+    const lock = await tryLockDirectory(path);
+    if (lock === null) throw new StartError(`another process uses ${path}`);
+    const release = (): void => {
+      lock.release();
+      claimed.delete(path);
+    };
+    return { ...lock, release };
+  } catch (cause) {
+    claimed.delete(path);
+    throw cause;
+  }
+}
+
+/**
+ * Runs `work` on the directory of a stopped node, and keeps nodes from starting on it meanwhile. Changes nothing in the
+ * directory. `work` receives its real path.
+ *
+ * Throws a StartError if the directory is missing or empty, or a node runs on it.
+ *
+ * @example
+ * await whileAtRest("./data", (root) => cp(root, copy, { recursive: true }));
+ */
+export async function whileAtRest<Result>(directory: string, work: (root: string) => Promise<Result>): Promise<Result> {
+  const names = await readdir(directory).catch((cause: unknown) => {
+    throw new StartError(`${directory} cannot be read: ${errorCode(cause)}`, { cause });
+  });
+  if (names.length === 0) throw new StartError(`${directory} is empty`);
+  const root = await realpath(directory);
+  const inUse = (): StartError => new StartError(`a node runs on ${directory}: stop it first`);
+  const lock = nodesHere().has(root) ? null : await tryLockDirectory(root);
+  if (lock === null) throw inUse();
+  try {
+    for (const database of lockedByOlderReleases) if (await isLevelLocked(join(root, database))) throw inUse();
+    return await work(root);
+  } finally {
+    lock.release();
+  }
+}
+
+/** Older releases hold only LevelDB's lock: on one of these while they run, repair the directory, or recover it. */
+const lockedByOlderReleases = ["log/in-use", "log", "healing", "recovery/in-use"];
+
+/** On Windows, LevelDB locks its file by opening it without sharing. Links need a privilege there. */
+async function isOpenExclusively(file: string): Promise<boolean> {
+  try {
+    await (await open(file, "r+")).close();
+    return false;
+  } catch (cause) {
+    return errorCode(cause) === "EBUSY";
+  }
+}
+
+/**
+ * Tests LevelDB's lock without opening the database, which would write to it: a temporary database is opened whose `LOCK`
+ * is a link to the real one. False also if the test is impossible, as on a read-only disk.
+ */
+async function isLevelLocked(database: string): Promise<boolean> {
+  if (process.platform === "win32") return await isOpenExclusively(join(database, "LOCK"));
+  const Database = loadLevel();
+  let probe: string | undefined;
+  try {
+    const lockFile = await realpath(join(database, "LOCK"));
+    probe = await mkdtemp(join(tmpdir(), "balsa-lock-"));
+    await symlink(lockFile, join(probe, "LOCK"));
+    const level = new Database(probe);
+    await level.open();
+    await level.close();
+    return false;
+  } catch (cause) {
+    return explainOpenFailure(database, cause) instanceof StartError;
+  } finally {
+    if (probe !== undefined) await rm(probe, { recursive: true, force: true });
+  }
+}

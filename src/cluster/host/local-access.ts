@@ -1,0 +1,76 @@
+/**
+ * @module
+ * The secret of a running node. Its own program has it, and whoever can read its directory: they may do everything at the
+ * node. They could read and change the store without it. So the first token can be made, and a lost one replaced.
+ */
+
+import { createHash, randomBytes } from "node:crypto";
+import { readFileSync, rmSync } from "node:fs";
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { StartError } from "../../base/errors/balsa-error.ts";
+import { messageOf } from "../../base/errors/caught.ts";
+import { errorCode, privateFileMode } from "../../storage/disk/files.ts";
+
+const fileName = "local-access.json";
+
+export function newLocalToken(): string {
+  return randomBytes(32).toString("base64url");
+}
+
+/** Where a node on this machine is, and what it takes from its owner. */
+export interface LocalDoor {
+  readonly url: string;
+  readonly token: string;
+}
+
+export class LocalAccess {
+  readonly token: string;
+  #path: string | null = null;
+
+  constructor(token: string) {
+    this.token = token;
+  }
+
+  get hash(): Uint8Array {
+    return new Uint8Array(createHash("sha256").update(this.token).digest());
+  }
+
+  /** For `readLocalDoor`, while the node runs. Only the owner of the file can read it. */
+  async show(directory: string, url: string): Promise<void> {
+    const path = join(directory, fileName);
+    try {
+      // What was left by an earlier run may belong to others.
+      rmSync(path, { force: true });
+      this.#path = path;
+      await writeFile(path, `${JSON.stringify({ url, token: this.token })}\n`, { mode: privateFileMode, flag: "wx" });
+    } catch (cause) {
+      throw new StartError(`cannot write ${path}: ${errorCode(cause)}`, { cause });
+    }
+  }
+
+  close(): void {
+    if (this.#path !== null) rmSync(this.#path, { force: true });
+    this.#path = null;
+  }
+}
+
+/** Throws a StartError when no node runs on the directory, or this user may not read it. */
+export function readLocalDoor(directory: string): LocalDoor {
+  try {
+    const { url, token } = parseDoor(readFileSync(join(directory, fileName), "utf8"));
+    if (typeof url === "string" && typeof token === "string") return { url, token };
+    throw new Error(`${fileName} is damaged: restart the node`);
+  } catch (cause) {
+    throw new StartError(`no node can be reached by the directory ${directory}: ${messageOf(cause)}`, { cause });
+  }
+}
+
+/** Empty if the text is not JSON. The error of `JSON.parse` would quote the token. */
+function parseDoor(text: string): Partial<LocalDoor> {
+  try {
+    return JSON.parse(text) ?? {};
+  } catch {
+    return {};
+  }
+}

@@ -1,0 +1,74 @@
+/**
+ * @module
+ * The credentials of a node's two ports: read before anything is started, and kept up to date while it runs.
+ */
+
+import { parseAddress } from "../../base/address/address.ts";
+import { isLoopback } from "../../base/address/loopback.ts";
+import { isUnspecified } from "../../base/address/unspecified.ts";
+import { StartError } from "../../base/errors/balsa-error.ts";
+import { type Credentials, isForHost } from "../../base/tls/credentials.ts";
+import { type Judge, KeptCredentials } from "../../base/tls/kept-credentials.ts";
+import type { PortTls, TlsPort } from "../../base/tls/mode.ts";
+import { ownCertificateFault } from "../../base/tls/node-identity.ts";
+import { peerFaultOf } from "../../base/tls/peer-fault.ts";
+import type { NodeOptions } from "../options/options.ts";
+
+export class NodeCredentials {
+  readonly #options: Pick<NodeOptions, "tls" | "peerTls">;
+  readonly #kept: ReadonlyMap<TlsPort, KeptCredentials>;
+
+  private constructor(options: NodeOptions, kept: ReadonlyMap<TlsPort, KeptCredentials>) {
+    this.#options = options;
+    this.#kept = kept;
+  }
+
+  /** Throws a StartError that names the file and the cause. */
+  static async read(options: NodeOptions): Promise<NodeCredentials> {
+    const { tls, peerTls, log } = options;
+    const kept = new Map<TlsPort, KeptCredentials>();
+    const say = (level: "info" | "warn" | "error", message: string): void =>
+      log({ level, actor: "main", message, fields: {} });
+    for (const [port, files] of [["http", tls] as const, ["peer", peerTls] as const]) {
+      if (files === undefined || files.mode === "off") continue;
+      const judge: Judge = (shown) =>
+        port === "peer" ? peerFaultOf(options.id, shown) : clientFaultOf(options, shown);
+      const found = await KeptCredentials.read(files, say, judge, port === "peer" ? ["server", "client"] : ["server"]);
+      const fault = port === "peer" ? ownCertificateFault(options.id, found.newest.cert) : undefined;
+      if (fault !== undefined) throw new StartError(fault);
+      const doubt = judge(found.newest);
+      if (doubt !== undefined) say("warn", doubt);
+      kept.set(port, found);
+    }
+    return new NodeCredentials(options, kept);
+  }
+
+  /** With the newest credentials. */
+  of(port: TlsPort): PortTls {
+    const kept = this.#kept.get(port);
+    const { mode = "required" } = (port === "http" ? this.#options.tls : this.#options.peerTls) ?? {};
+    return kept === undefined || mode === "off" ? { mode: "off" } : { mode, credentials: kept.newest };
+  }
+
+  /** Gives `onRenewed` what is taken up from now on, until `close`. */
+  watch(onRenewed: (port: TlsPort, credentials: Credentials) => void): void {
+    for (const [port, kept] of this.#kept) kept.watch((credentials) => onRenewed(port, credentials));
+  }
+
+  close(): void {
+    for (const kept of this.#kept.values()) kept.close();
+  }
+}
+
+/** Why clients would refuse the certificate where they are told to reach this node. */
+function clientFaultOf(options: NodeOptions, shown: Credentials): string | undefined {
+  const host = hostForClients(options);
+  if (host === undefined || isForHost(shown, host)) return undefined;
+  return `clients are told to reach this node at ${host}, and its certificate for them does not name that`;
+}
+
+/** Undefined on loopback, where certificates may well be for other names. */
+function hostForClients({ advertiseHttp, http }: NodeOptions): string | undefined {
+  const host = parseAddress(advertiseHttp ?? http)?.host;
+  return host === undefined || isLoopback(host) || isUnspecified(host) ? undefined : host;
+}

@@ -1,0 +1,36 @@
+/**
+ * @module
+ * Promises that earlier processes of this directory may have made to a leader (`src/raft/reads/lease.ts`). A node that starts
+ * with other settings waits until the old promise has expired, because its core knows only the new one.
+ */
+
+import { readFile } from "node:fs/promises";
+import { StorageError } from "../../base/errors/balsa-error.ts";
+import { errorCode, removeDurably, writeFileDurably } from "../../storage/disk/files.ts";
+
+/**
+ * Waits until promises of the old length have expired, then stores the new length. 0: no promises, no file. Throws a
+ * StorageError if the stored length cannot be read.
+ */
+export async function renewVoteHold(file: string, voteHoldMs: number): Promise<void> {
+  const before = await readVoteHold(file);
+  if (before === voteHoldMs) return;
+  await new Promise((resolve) => {
+    setTimeout(resolve, before);
+  });
+  if (voteHoldMs === 0) await removeDurably(file);
+  else await writeFileDurably(file, Buffer.from(`${voteHoldMs}\n`));
+}
+
+async function readVoteHold(file: string): Promise<number> {
+  let text: string;
+  try {
+    text = await readFile(file, "utf8");
+  } catch (cause) {
+    if (errorCode(cause) === "ENOENT") return 0;
+    throw new StorageError(`cannot read ${file}: ${errorCode(cause)}`, { cause });
+  }
+  const milliseconds = Number(text);
+  if (Number.isSafeInteger(milliseconds) && milliseconds > 0) return milliseconds;
+  throw new StorageError(`${file} does not say how many milliseconds: wait for a few seconds, then remove it`);
+}

@@ -1,0 +1,150 @@
+/**
+ * @module
+ * Sees that a node which is told to begin a cluster begins none beside an older one, also when its own directory is lost
+ * and its peers are not up yet.
+ */
+
+import { setTimeout } from "node:timers/promises";
+import { StartError } from "../../base/errors/balsa-error.ts";
+import type { Beginning } from "../../storage/directory/data-directory.ts";
+import type { Words } from "../options/words.ts";
+import type { Whereabouts } from "./announce.ts";
+import { detailOf } from "./http-exchange.ts";
+import { LostFounderError } from "./loss.ts";
+import { adviceOn, type NodeCalls, type NodePlace, TlsCallError } from "./node-calls.ts";
+
+/** A peer that is down must not keep a new cluster waiting. */
+const askTimeoutMs = 2_000;
+/** A node that has just started does not name its members yet. */
+const membersWaitMsMax = 5_000;
+const pollMs = 500;
+
+export interface FoundCluster {
+  readonly url: string;
+  readonly clusterId: string;
+  readonly members: readonly Readonly<Record<string, unknown>>[];
+  readonly revision: number;
+  readonly hasLeader: boolean;
+  /** Whether all of the node's log is applied: only then `revision` 0 says that nothing was ever stored. */
+  readonly isApplied: boolean;
+}
+
+/**
+ * One that is known at any of the places, and is not the node's own (null: it has none). Null when nobody there has one.
+ * Throws a StartError when somebody is there who does not tell this node.
+ */
+export async function findCluster(
+  calls: NodeCalls,
+  nodes: readonly NodePlace[],
+  ownClusterId: string | null,
+): Promise<FoundCluster | null> {
+  const endMs = performance.now() + membersWaitMsMax;
+  for (;;) {
+    const asked = await Promise.allSettled(nodes.map((node) => clusterAt(calls, node)));
+    const closed = asked.find((answer) => answer.status === "rejected" && answer.reason instanceof StartError);
+    const answers = asked.map((answer) => (answer.status === "fulfilled" ? answer.value : null));
+    const others = answers.filter((answer) => answer !== null).filter(({ clusterId }) => clusterId !== ownClusterId);
+    const named = others.find(({ members }) => members.length > 0);
+    const [found] = others;
+    if (named === undefined && closed?.status === "rejected") throw closed.reason;
+    if (named !== undefined || found === undefined || performance.now() >= endMs) return named ?? found ?? null;
+    await setTimeout(pollMs);
+  }
+}
+
+/** Throws a StartError when a cluster may be there that does not tell this node. */
+async function clusterAt(calls: NodeCalls, node: NodePlace): Promise<FoundCluster | null> {
+  const answer = await calls
+    .ask("GET", node, "/status", undefined, { timeoutMs: askTimeoutMs })
+    .catch((cause: unknown) => {
+      throw cause instanceof TlsCallError ? closedTo(node, cause.message) : cause;
+    });
+  const { status, body, url } = answer;
+  const isRefusal = [401, 403, 421].includes(status) || (status === 400 && typeof body["code"] === "string");
+  if (isRefusal) throw closedTo(url, `${detailOf(answer)}${adviceOn(status)}`);
+  const { clusterId, members, revision, leader, lastLogIndex, appliedIndex } = body;
+  if (typeof clusterId !== "string") return null;
+  return {
+    url,
+    clusterId,
+    members: Array.isArray(members) ? members : [],
+    revision: Number(revision),
+    hasLeader: typeof leader === "object" && leader !== null,
+    isApplied: lastLogIndex === appliedIndex,
+  };
+}
+
+function closedTo(node: NodePlace, why: string): StartError {
+  return new StartError(`a cluster may be known at ${node}, which does not tell this node: ${why}`);
+}
+
+/**
+ * How the node gets its place back, if the cluster has it as a member at these very addresses; null if not. So a mistyped
+ * id takes nobody's place.
+ */
+export function placeIn(
+  { url, members }: FoundCluster,
+  { id, httpAddr, raftAddr }: Pick<Whereabouts, "id" | "httpAddr" | "raftAddr">,
+): Beginning | null {
+  const own = members.find((member) => member["id"] === id);
+  if (own === undefined || own["httpAddr"] !== httpAddr || own["raftAddr"] !== raftAddr) return null;
+  return { kind: "join", url, learner: own["role"] === "learner" && own["joining"] !== true };
+}
+
+/** The words how to become, or to replace, a member of that cluster. */
+export function refusalOf(id: string, { url, clusterId, members }: FoundCluster, words: Words): StartError {
+  const known = `${url} belongs to cluster ${clusterId}, and ${words.bootstrap} would begin a second one beside it: `;
+  return new StartError(
+    members.some((member) => member["id"] === id)
+      ? `${known}${id} is a member there. Give it its old directory; or, when that is lost for good, start it with ` +
+          `${words.join(url)}, and run: balsa member replace ${id}`
+      : `${known}say ${words.join(url)} to become a member`,
+  );
+}
+
+export interface Founder {
+  readonly here: Whereabouts;
+  readonly clusterId: string;
+  readonly calls: NodeCalls;
+  readonly own: NodePlace;
+  readonly peers: readonly string[];
+  readonly mayHeal: boolean;
+  readonly signal: AbortSignal;
+  readonly say: (message: string) => void;
+}
+
+/**
+ * Looks for an older cluster at the peers, as long as the one that this node has founded has stored nothing, and too few
+ * have joined it for it to take anything (src/actors/ingress/admission/founding.ts). Resolves when that is over, or `signal` aborts.
+ *
+ * Throws a LostFounderError if this node is a member of an older one at these very addresses, a StartError if there is
+ * another.
+ */
+export async function yieldToOlderCluster(founder: Founder): Promise<void> {
+  const { here, clusterId, calls, own: ownPlace, peers, mayHeal, signal, say } = founder;
+  let isSaid = false;
+  while (!signal.aborted) {
+    // Members of the own cluster may be closed to this node as well.
+    const found = await findCluster(calls, peers, clusterId).catch(() => null);
+    const own = await clusterAt(calls, ownPlace).catch(() => null);
+    const isKnown = own !== null && own.members.length > 0 && own.isApplied;
+    if (isKnown && (own.revision > 0 || own.members.length * 2 > peers.length + 1)) return;
+    if (isKnown && found !== null && (found.revision > 0 || found.members.length > 1)) {
+      const place = mayHeal ? placeIn(found, here) : null;
+      const known = `${found.url} belongs to the older cluster ${found.clusterId}`;
+      if (place !== null)
+        throw new LostFounderError(`${known}, which has ${here.id} as a member`, found.clusterId, place);
+      throw new StartError(
+        `${known}: this node founded one that is empty. Remove its directory, and join the older one`,
+      );
+    }
+    if (found?.members.length === 1 && !isSaid) {
+      isSaid = true;
+      say(
+        `${found.url} has founded a cluster too, so neither takes requests: start only one node with --bootstrap, and the ` +
+          "other on an empty directory with --join",
+      );
+    }
+    await setTimeout(pollMs, undefined, { signal }).catch(() => undefined);
+  }
+}

@@ -1,0 +1,64 @@
+/**
+ * @module
+ * Ends a node whose member is another data directory by now. Its old process takes part in nothing any more, but a client
+ * may still ask it, and get what is out of date.
+ */
+
+import { setTimeout } from "node:timers/promises";
+import { StartError } from "../../base/errors/balsa-error.ts";
+import type { JsonAnswer } from "./http-exchange.ts";
+import { membersIn } from "./listed-members.ts";
+import type { NodeCalls, NodePlace } from "./node-calls.ts";
+
+const askTimeoutMs = 5_000;
+
+export interface Place {
+  readonly id: string;
+  readonly clusterId: string;
+  readonly incarnation: string;
+  readonly calls: NodeCalls;
+  /** Where this node is asked itself. */
+  readonly own: NodePlace;
+  /** URLs that nodes may be found at, beside those that this one knows. */
+  readonly peers: readonly string[];
+  /** A node that is not ready for so long asks. */
+  readonly silenceMs: number;
+  readonly signal: AbortSignal;
+}
+
+/** Rejects with a StartError once a leader of the cluster says so. Resolves when `signal` aborts. */
+export async function endWhenReplaced(place: Place): Promise<void> {
+  const { own, silenceMs, signal, id, clusterId } = place;
+  let isUnready = false;
+  while (!signal.aborted) {
+    await setTimeout(silenceMs, undefined, { signal, ref: false }).catch(() => undefined);
+    const wasUnready = isUnready;
+    isUnready = (await ask(place, own, "readyz"))?.status !== 200;
+    if (!wasUnready || !isUnready) continue;
+    const others = membersIn(await ask(place, own, "status")).flatMap((member) =>
+      member.id === id ? [] : [member.httpAddr],
+    );
+    for (const node of new Set([...others, ...place.peers])) {
+      const status = await ask(place, node, "status");
+      if (status?.body["clusterId"] !== clusterId || !(await isReplacedAt(node, place))) continue;
+      throw new StartError(
+        `another data directory is ${id} in its cluster by now. Keep this process stopped; its directory can be removed`,
+      );
+    }
+  }
+}
+
+/** A member changes nothing of itself for another directory, and nothing is to be changed here. */
+async function isReplacedAt(node: NodePlace, place: Place): Promise<boolean> {
+  const { calls, id, incarnation, signal } = place;
+  const listed = membersIn(await ask(place, node, "cluster/members")).find((member) => member.id === id);
+  if (listed === undefined) return false;
+  const { httpAddr, raftAddr } = listed;
+  const body = { httpAddr, raftAddr, incarnation };
+  const asked = calls.ask("PATCH", node, `/cluster/members/${id}`, body, { timeoutMs: askTimeoutMs, signal });
+  return (await asked.catch(() => null))?.body["code"] === "MEMBER_EXISTS";
+}
+
+async function ask({ calls, signal }: Place, node: NodePlace, path: string): Promise<JsonAnswer | null> {
+  return await calls.ask("GET", node, `/${path}`, undefined, { timeoutMs: askTimeoutMs, signal }).catch(() => null);
+}

@@ -1,0 +1,95 @@
+/**
+ * @module
+ * A line at the bottom of a terminal that says what takes so long. There is none elsewhere, and none for short work.
+ */
+
+import { stripVTControlCharacters } from "node:util";
+import { withoutSecrets } from "../../base/errors/secret.ts";
+
+const shownAfterMs = 1_000;
+const drawnEveryMs = 250;
+const clearLine = "\r\u001b[2K";
+
+type Stream = Pick<NodeJS.WriteStream, "write" | "isTTY" | "columns">;
+
+export interface Screen {
+  readonly stdout: Stream;
+  readonly stderr: Stream;
+}
+
+/**
+ * Waits for `work`, and shows `text` with the time that has passed, unless it is empty. What the process writes
+ * meanwhile stands above that line. An unfinished line, such as a question, is left alone.
+ */
+export async function withProgress<T>(
+  text: () => string,
+  work: () => Promise<T>,
+  screen: Screen = process,
+): Promise<T> {
+  if (screen.stderr.isTTY !== true || process.env["TERM"] === "dumb") return await work();
+  const line = new ProgressLine(text, screen);
+  try {
+    return await work();
+  } finally {
+    line.end();
+  }
+}
+
+class ProgressLine {
+  readonly #text: () => string;
+  readonly #startedAt = performance.now();
+  readonly #timer: NodeJS.Timeout;
+  readonly #draw: (chunk: string) => void;
+  readonly #restore: readonly (() => void)[];
+  /** What stands there; empty when there is nothing. */
+  #drawn = "";
+  /** Whether the cursor stands at the beginning of a line. */
+  #free = true;
+
+  constructor(text: () => string, { stdout, stderr }: Screen) {
+    this.#text = text;
+    const write = stderr.write.bind(stderr);
+    this.#draw = (chunk) => void write(chunk);
+    this.#restore = [stdout, stderr].filter(({ isTTY }) => isTTY).map((stream) => this.#writeAbove(stream));
+    this.#timer = setInterval(() => this.#show(stderr.columns), drawnEveryMs);
+    this.#timer.unref();
+  }
+
+  end(): void {
+    clearInterval(this.#timer);
+    this.#clear();
+    for (const restore of this.#restore) restore();
+  }
+
+  #show(known: number): void {
+    const passedMs = performance.now() - this.#startedAt;
+    const what = withoutSecrets(stripVTControlCharacters(this.#text()));
+    if (!this.#free || what === "" || passedMs < shownAfterMs) return;
+    const passed = ` (${Math.floor(passedMs / 1_000)} s)`;
+    // Some terminals do not know how wide they are. A full line would wrap.
+    const room = (known > 0 ? known : 80) - 1 - passed.length;
+    const cut = `${what.length <= room ? what : `${what.slice(0, room - 1)}…`}${passed}`;
+    if (cut !== this.#drawn) this.#draw(`${clearLine}${cut}`);
+    this.#drawn = cut;
+  }
+
+  #clear(): void {
+    if (this.#drawn !== "") this.#draw(clearLine);
+    this.#drawn = "";
+  }
+
+  /** Gives what undoes it. */
+  #writeAbove(stream: Stream): () => void {
+    const { write } = stream;
+    const above = (...args: Parameters<typeof write>): boolean => {
+      this.#clear();
+      const [chunk] = args;
+      if (chunk.length > 0) this.#free = typeof chunk === "string" ? chunk.endsWith("\n") : chunk.at(-1) === 10;
+      return write.apply(stream, args);
+    };
+    stream.write = above as typeof write;
+    return () => {
+      stream.write = write;
+    };
+  }
+}

@@ -1,0 +1,182 @@
+/**
+ * @module
+ * What a data directory holds, and what is wrong with it, without changing a byte of it: everything is opened on a copy.
+ */
+
+import { existsSync } from "node:fs";
+import { mkdtemp, readFile, realpath, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { dirname, join, resolve } from "node:path";
+import type { LogOpened } from "../../actors/protocol/raft-log.ts";
+import { StartError } from "../../base/errors/balsa-error.ts";
+import { messageOf } from "../../base/errors/caught.ts";
+import {
+  type DataDirectory,
+  type DirectoryIdentity,
+  openDataDirectory,
+} from "../../storage/directory/data-directory.ts";
+import { nodeParts, requireReadable } from "../../storage/directory/readable.ts";
+import { copyPart } from "../../storage/disk/copy.ts";
+import { errorCode } from "../../storage/disk/files.ts";
+import { findLostIdentity } from "../../storage/log/lost-identity.ts";
+import { PoolJobs } from "../../storage/snapshot/jobs.ts";
+import { SnapshotDirectory } from "../../storage/snapshot/snapshot-directory.ts";
+import { configurationIn } from "../../storage/state/configuration-in.ts";
+import { StateGenerations } from "../../storage/state-generations.ts";
+import { readRecord } from "../heal/record.ts";
+import { whileAtRest } from "../host/directory-claim.ts";
+import { Keepers } from "../host/level-handles.ts";
+import { threadEntry } from "../package-files.ts";
+import { withLogHere } from "./inline-log.ts";
+
+export type Part = "identity" | "log" | "state" | "snapshots";
+
+export interface Finding {
+  readonly part: Part;
+  /** What it holds, or what is wrong with it. */
+  readonly text: string;
+  readonly isDamaged: boolean;
+}
+
+export interface Examination {
+  readonly findings: readonly Finding[];
+  /** What to do next, in words. */
+  readonly advice: string;
+}
+
+/** Throws a StartError when there is nothing to examine, or a node runs on it. */
+export async function examine(data: string): Promise<Examination> {
+  const original = resolve(data);
+  return await whileAtRest(original, () => copyAndExamine(original));
+}
+
+async function copyAndExamine(original: string): Promise<Examination> {
+  requireReadable(original);
+  const copy = await makeCopy(original);
+  try {
+    return await examineCopy(copy, original);
+  } finally {
+    await rm(copy, { recursive: true, force: true });
+  }
+}
+
+/**
+ * Copies the node's files to the first place that is writable and has space. A service user often cannot write to the
+ * parent directory, and in a container only the data directory may be writable.
+ */
+async function makeCopy(original: string): Promise<string> {
+  const parts = [...nodeParts, "recovery"].filter((name) => existsSync(join(original, name)));
+  const failures: string[] = [];
+  for (const place of [dirname(original), tmpdir(), original]) {
+    let copy: string | undefined;
+    try {
+      copy = await mkdtemp(join(await realpath(place), ".balsa-doctor-"));
+      for (const name of parts) await copyPart(join(original, name), join(copy, name));
+      return copy;
+    } catch (cause) {
+      failures.push(`${place}: ${errorCode(cause)}`);
+      if (copy !== undefined) await rm(copy, { recursive: true, force: true });
+    }
+  }
+  throw new StartError(
+    `no copy of ${original} can be made (${failures.join(", ")}): set TMPDIR to a writable directory with enough space`,
+  );
+}
+
+async function examineCopy(copy: string, original: string): Promise<Examination> {
+  const findings: Finding[] = [];
+  const add = (part: Part, text: string, isDamaged = false): void => {
+    findings.push({ part, text: text.replaceAll(copy, original), isDamaged });
+  };
+  const owner = await ownerOf(copy).catch((cause: unknown) => messageOf(cause));
+  if (typeof owner === "string") {
+    add("identity", owner, true);
+    const isRestorable = (await findLostIdentity(copy)) !== null;
+    const advice = isRestorable ? "start the node: it restores identity.json from the watermark" : replaceWords("ID");
+    return { findings, advice };
+  }
+  const { directory, identity } = owner;
+  add("identity", `node ${identity.nodeId} of cluster ${identity.clusterId}, incarnation ${identity.incarnation}`);
+  const log = await examineLog(directory, identity).catch((cause: unknown) => messageOf(cause));
+  if (typeof log === "string") add("log", log, true);
+  else add("log", `entries ${log.logStart.index + 1} to ${log.lastIndex}, term ${log.hardState.currentTerm}`);
+  const others = await examineState(directory, identity, typeof log === "string" ? null : log, add);
+  const { divergence } = await readRecord(copy);
+  if (divergence !== undefined) {
+    add("log", "it has committed entries that its cluster lacks", true);
+    return { findings, advice: divergence };
+  }
+  const isLogLost = findings.some(({ part, isDamaged }) => part === "log" && isDamaged);
+  return {
+    findings,
+    advice: adviceFor(
+      identity.nodeId,
+      isLogLost,
+      findings.some(({ isDamaged }) => isDamaged),
+      others,
+    ),
+  };
+}
+
+async function ownerOf(copy: string): Promise<{ directory: DataDirectory; identity: DirectoryIdentity }> {
+  const text = await readFile(join(copy, "identity.json"), "utf8").catch(() => "{}");
+  const nodeId = /"nodeId": "([^"]+)"/.exec(text)?.[1] ?? "";
+  const directory = await openDataDirectory(copy, { nodeId });
+  if (directory.identity === null) throw new StartError("identity.json is missing");
+  return { directory, identity: directory.identity };
+}
+
+async function examineLog(
+  { path: dataDirectory, logDirectory, watermarkFile }: DataDirectory,
+  identity: DirectoryIdentity,
+): Promise<LogOpened> {
+  const config = { identity, dataDirectory, directory: logDirectory, watermarkFile };
+  return await withLogHere(config, async ({ opened }) => opened);
+}
+
+type Add = (part: Part, text: string, isDamaged?: boolean) => void;
+
+/** Gives the other members that the state names. */
+async function examineState(
+  directory: DataDirectory,
+  owner: DirectoryIdentity,
+  log: LogOpened | null,
+  add: Add,
+): Promise<readonly string[]> {
+  const jobs = new PoolJobs(threadEntry("job").href);
+  const keepers = new Keepers();
+  try {
+    const snapshots = await SnapshotDirectory.open(directory.snapshotDirectory);
+    for (const id of await snapshots.list()) {
+      const { reason } = await jobs.inspectSnapshot(snapshots.pathOf(id));
+      add("snapshots", `up to entry ${id.index}${reason === null ? "" : `: ${reason}`}`, reason !== null);
+    }
+    const generations = new StateGenerations({ directory: directory.stateDirectory, owner }, snapshots, keepers, jobs);
+    const opened = await generations.open();
+    for (const warning of opened.warnings) add("state", warning, true);
+    const { appliedIndex, revision } = opened.meta;
+    const members = Object.keys(configurationIn(opened.storage)?.members ?? {});
+    if (opened.warnings.length === 0) add("state", `entries up to ${appliedIndex} are applied, revision ${revision}`);
+    await generations.close(opened);
+    if (log !== null && appliedIndex > log.lastIndex)
+      add("log", `it ends at entry ${log.lastIndex}, and ${appliedIndex} is applied: it is of another time`, true);
+    return members.filter((id) => id !== directory.identity?.nodeId);
+  } catch (cause) {
+    add("state", messageOf(cause), true);
+    return [];
+  } finally {
+    await keepers.releaseAll();
+    await jobs.close();
+  }
+}
+
+function adviceFor(nodeId: string, isLogLost: boolean, isDamaged: boolean, others: readonly string[]): string {
+  if (!isDamaged) return "nothing is wrong: start the node as it is";
+  if (!isLogLost) return "start the node: it rebuilds its state from what is sound";
+  if (others.length === 0) return "no other member is known: restore a backup with balsa snapshot restore";
+  return `start the node while ${others.join(", ")} run: they refill it. Or: ${replaceWords(nodeId)}`;
+}
+
+function replaceWords(nodeId: string): string {
+  return `balsa member replace ${nodeId}, and start it on an empty directory with --join`;
+}

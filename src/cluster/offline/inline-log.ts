@@ -1,0 +1,46 @@
+/**
+ * @module
+ * The log actor on the calling thread, for commands that make or examine a directory while no node runs on it.
+ */
+
+import { MessageChannel } from "node:worker_threads";
+import { startLog } from "../../actors/log/start.ts";
+import type { LogConfig } from "../../actors/protocol/config.ts";
+import type { LogOpened, LogToRaft, RaftToLog } from "../../actors/protocol/raft-log.ts";
+import { Edge } from "../../actors/runtime/channel.ts";
+import type { ActorContext } from "../../actors/runtime/context.ts";
+import { Board, createBoardMemory } from "../../actors/runtime/shared-counters.ts";
+import { Conversation } from "./conversation.ts";
+
+export interface LogHere extends Pick<Conversation<LogToRaft, RaftToLog>, "ask"> {
+  readonly opened: LogOpened;
+}
+
+/** Opens the log, lets `work` use it, and closes it. Throws what opening it throws. */
+export async function withLogHere<Result>(config: LogConfig, work: (log: LogHere) => Promise<Result>): Promise<Result> {
+  const board = new Board(createBoardMemory());
+  const channel = new MessageChannel();
+  const raft = new Conversation<LogToRaft, RaftToLog>(new Edge(channel.port1, board, { own: "raft", peer: "log" }));
+  const context: ActorContext<LogConfig> = {
+    name: "log",
+    config,
+    board,
+    edge: () => new Edge(channel.port2, board, { own: "log", peer: "raft" }),
+    supervisor: { keep: done, release: done, listening: () => undefined, log: () => undefined },
+    fail: (cause) => raft.fail(cause),
+  };
+  try {
+    const opening = raft.next("opened");
+    const log = await startLog(context);
+    try {
+      const opened = await opening;
+      return await work({ opened, ask: (kind, messages) => raft.ask(kind, messages) });
+    } finally {
+      await log.stop();
+    }
+  } finally {
+    raft.close();
+  }
+}
+
+async function done(): Promise<void> {}

@@ -1,0 +1,56 @@
+/**
+ * @module
+ * Whether the cluster that is taken for lost has other voters that still run.
+ */
+
+import { Agent } from "node:https";
+import { StartError } from "../../base/errors/balsa-error.ts";
+import type { Configuration } from "../../raft/types.ts";
+import { exchangeJson } from "../join/http-exchange.ts";
+
+const askTimeoutMs = 2_000;
+/** Nothing is told there, and who answers is asked only which cluster it is of. */
+const anyNode = new Agent({ rejectUnauthorized: false });
+
+export interface OtherVoter {
+  readonly id: string;
+  /** `host:port` at which the cluster has it. */
+  readonly httpAddr: string;
+}
+
+/** All that vote in any of the configurations, which are in order of time. */
+export function otherVoters(nodeId: string, configurations: readonly Configuration[]): readonly OtherVoter[] {
+  const found = new Map<string, OtherVoter>();
+  for (const { voters, votersOutgoing, members } of configurations) {
+    for (const id of [...voters, ...votersOutgoing]) found.set(id, { id, httpAddr: members[id]?.httpAddr ?? "" });
+  }
+  found.delete(nodeId);
+  return [...found.values()];
+}
+
+/** Throws a StartError that names those that answer. All are asked at once. */
+export async function refuseIfAnyRuns(
+  { nodeId, clusterId }: { readonly nodeId: string; readonly clusterId: string },
+  voters: readonly OtherVoter[],
+): Promise<void> {
+  const asked = voters.map(async ({ id, httpAddr }) => {
+    return (await mayRun(httpAddr, clusterId)) ? [`${id} answers at ${httpAddr}`] : [];
+  });
+  const answers = await Promise.allSettled(asked);
+  const running = answers.flatMap((answer) => (answer.status === "fulfilled" ? answer.value : []));
+  if (running.length === 0) return;
+  throw new StartError(
+    `${running.join(", ")}: if a majority can still be started, start ${nodeId} with it. If not, compare the revisions ` +
+      "(balsa status), stop all nodes, and recover the one with the highest",
+  );
+}
+
+/** Also when a node answers there that tells only those who it knows of which cluster it is. */
+async function mayRun(httpAddr: string, clusterId: string): Promise<boolean> {
+  const plain = await exchangeJson("GET", `http://${httpAddr}/status`, undefined, { timeoutMs: askTimeoutMs });
+  const takesTls = plain.status === 400;
+  const { body } = takesTls
+    ? await exchangeJson("GET", `https://${httpAddr}/status`, undefined, { timeoutMs: askTimeoutMs, agent: anyNode })
+    : plain;
+  return typeof body["clusterId"] === "string" ? body["clusterId"] === clusterId : typeof body["code"] === "string";
+}

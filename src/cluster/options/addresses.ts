@@ -1,0 +1,83 @@
+/**
+ * @module
+ * Where a node listens, and what others are told.
+ */
+
+import type { Addresses } from "../../actors/protocol/config.ts";
+import type { ActorName } from "../../actors/runtime/context.ts";
+import { type Address, formatAddress, parseAddress } from "../../base/address/address.ts";
+import { isLoopback } from "../../base/address/loopback.ts";
+import { isUnspecified, reachableHere } from "../../base/address/unspecified.ts";
+import { StartError } from "../../base/errors/balsa-error.ts";
+import type { TlsMode } from "../../base/tls/mode.ts";
+import type { NodeOptions } from "./options.ts";
+
+/** Throws a StartError when others could not reach the node there, or everybody could. */
+export function addressesOf(options: NodeOptions): Addresses {
+  const isClosed = isClosedTo(options);
+  const http = listenAddress("http", options.http, options.insecure || isClosed.http);
+  const raft = listenAddress("raft", options.raft, options.insecure || isClosed.raft);
+  return {
+    httpListen: formatAddress(http),
+    raftListen: formatAddress(raft),
+    httpAdvertise: advertisedAddress("advertiseHttp", options.advertiseHttp, http),
+    raftAdvertise: advertisedAddress("advertiseRaft", options.advertiseRaft, raft),
+  };
+}
+
+/** Which ports let nobody in who has not said who they are, on a connection that nobody else reads. */
+export function isClosedTo({ tls, peerTls, tokens }: Pick<NodeOptions, "tls" | "peerTls" | "tokens">): {
+  readonly http: boolean;
+  readonly raft: boolean;
+} {
+  const isRequired = (options: { readonly mode?: TlsMode } | undefined): boolean =>
+    options !== undefined && (options.mode ?? "required") === "required";
+  return { http: isRequired(tls) && tokens === "required", raft: isRequired(peerTls) };
+}
+
+/** Port 0 replaced by what the listener of that actor got. */
+export function withPorts(addresses: Addresses, ports: ReadonlyMap<ActorName, number>): Addresses {
+  const of = (text: string, actor: ActorName): string => {
+    const address = parseAddress(text);
+    return address?.port === 0 ? formatAddress({ ...address, port: ports.get(actor) ?? 0 }) : text;
+  };
+  return {
+    httpListen: of(addresses.httpListen, "ingress"),
+    raftListen: of(addresses.raftListen, "raft"),
+    httpAdvertise: of(addresses.httpAdvertise, "ingress"),
+    raftAdvertise: of(addresses.raftAdvertise, "raft"),
+  };
+}
+
+/** What others are told; with port 0, the port that the system will give. */
+function advertisedAddress(option: string, text: string | undefined, listens: Address): string {
+  const told = text ?? formatAddress(listens);
+  const address = parseAddress(told);
+  if (address !== null && !isUnspecified(address.host)) return told;
+  throw new StartError(`others cannot reach this node at ${told}: tell them where with ${option}: "host:port"`);
+}
+
+/** Where this machine reaches what listens there. A port that takes both is spoken to without TLS, as before it did. */
+export function urlHere(listens: string, mode: TlsMode): string {
+  return `${mode === "required" ? "https" : "http"}://${addressHere(listens)}`;
+}
+
+/** The same as `host:port`. */
+export function addressHere(listens: string): string {
+  const address = parseAddress(listens);
+  return address === null ? listens : formatAddress(reachableHere(address));
+}
+
+/** `isAllowed`: also outside loopback. */
+function listenAddress(option: "http" | "raft", text: string, isAllowed: boolean): Address {
+  const address = parseAddress(text);
+  if (address === null) throw new StartError(`${option} is "${text}", and has to be host:port, as "127.0.0.1:8091"`);
+  if (!isLoopback(address.host) && !isAllowed) {
+    const needed = option === "http" ? 'tls and tokens: "required"' : "peerTls";
+    throw new StartError(
+      `${option} is "${text}", which is not a loopback address, and needs ${needed}; ` +
+        "listen on 127.0.0.1, or set insecure: true if everyone who can reach the node may read and change everything",
+    );
+  }
+  return address;
+}

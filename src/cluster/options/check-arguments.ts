@@ -1,0 +1,48 @@
+/**
+ * @module
+ * Arguments of the functions of nodes and clusters. A fault that was misspelt would otherwise be none, and a test that
+ * relies on it would pass. Every function here throws a RangeError that says what to write.
+ */
+
+import { type ActorName, actorNames, type LinkCuts } from "../../actors/runtime/context.ts";
+import { isListOfText, shown } from "./expectation.ts";
+
+export function checkActor(name: unknown): asserts name is ActorName {
+  if (actorNames.some((actor) => actor === name)) return;
+  throw new RangeError(`there is no actor ${shown(name)}: a node has ${actorNames.join(", ")}`);
+}
+
+export function checkDuration(milliseconds: unknown): asserts milliseconds is number {
+  if (typeof milliseconds === "number" && milliseconds >= 0) return;
+  throw new RangeError(`the time is ${shown(milliseconds)}, and has to be a number of milliseconds`);
+}
+
+export function checkCuts(cuts: unknown): asserts cuts is LinkCuts {
+  const { to, from } = fieldsOf(cuts);
+  if (isListOfText(to) && isListOfText(from)) return;
+  throw new RangeError('setCuts takes lists of node ids, as { to: ["n2"], from: [] }');
+}
+
+/** Whether there is such a node is for the cluster to say. */
+export function checkId(id: unknown): asserts id is string {
+  if (typeof id === "string") return;
+  const { id: meant } = fieldsOf(id);
+  const hint = typeof meant === "string" ? `: pass its id, ${shown(meant)}` : "";
+  throw new RangeError(`a node is named by its id, as "n1", not by ${shown(id)}${hint}`);
+}
+
+export function checkGroups(groups: readonly unknown[]): asserts groups is readonly (readonly string[])[] {
+  const wrong = groups.find((group) => !isListOfText(group));
+  if (wrong === undefined) return;
+  throw new RangeError(`partition takes lists of node ids, as partition(["n1"], ["n2", "n3"]), not ${shown(wrong)}`);
+}
+
+export function checkLink(link: unknown): asserts link is { readonly from: string; readonly to: string } {
+  const { from, to } = fieldsOf(link);
+  if (typeof from === "string" && typeof to === "string") return;
+  throw new RangeError('cut takes the ids of two nodes, as { from: "n1", to: "n2" }');
+}
+
+function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {
+  return typeof value === "object" && value !== null ? (value as Readonly<Record<string, unknown>>) : {};
+}

@@ -1,0 +1,201 @@
+/**
+ * @module
+ * What `startNode` and `startCluster` take, option by option. A wrong one is a StartError that names it: left to itself,
+ * `insecure: "false"` would open a node to everybody, and a misspelt `data` would lose a store.
+ */
+
+import { isNodeId } from "../../base/address/node-id.ts";
+import { StartError } from "../../base/errors/balsa-error.ts";
+import { tlsModes } from "../../base/tls/mode.ts";
+import { hasCredentials } from "../../client/transport/endpoints.ts";
+import { backupEveryMsMin } from "./backup-plan.ts";
+import type { ClusterOptions, OfEachNode } from "./cluster-options.ts";
+import { nodeLimits } from "./defaults.ts";
+import {
+  aBoolean,
+  aFunction,
+  aNumber,
+  anAddress,
+  aSignal,
+  aUrl,
+  aWholeNumber,
+  type Expectation,
+  folderUrls,
+  oneOf,
+  shown,
+  textsAs,
+  urls,
+} from "./expectation.ts";
+import { checkNames, meantBy, warnOnce } from "./option-names.ts";
+import type { StartOptions } from "./options.ts";
+import { isCaches } from "./program-caches.ts";
+import { tokenModes } from "./token-mode.ts";
+
+type Expectations<Options> = Readonly<Record<keyof Required<Options>, Expectation>>;
+
+const { tickMsMin, tickMsMax, electionTimeoutTicksMin, electionTimeoutTicksMax, valueBytesMaxMax } = nodeLimits;
+const beginnings =
+  '{ kind: "bootstrap" }, { kind: "join", url: "http://127.0.0.1:8091", learner: false } or { kind: "continue" }';
+
+const nodeExpectations: Expectations<StartOptions> = {
+  id: oneOf("1 to 64 of A-Z a-z 0-9 . _ -, and not a name that every object has", isNodeId),
+  http: anAddress,
+  raft: anAddress,
+  data: oneOf('the path of a directory, as "./data"', (value) => typeof value === "string" && value !== ""),
+  begin: oneOf(beginnings, (value) => ["bootstrap", "join", "continue"].includes(String(fieldOf(value, "kind")))),
+  peers: urls,
+  advertiseHttp: anAddress,
+  advertiseRaft: anAddress,
+  heal: aBoolean,
+  insecure: aBoolean,
+  tls: oneOf('{ cert: "node.pem", key: "node.key" }', isObject),
+  peerTls: oneOf('{ cert: "node.pem", key: "node.key", ca: "ca.pem" }', isObject),
+  allowedHosts: textsAs("balsa.example"),
+  corsOrigins: textsAs("https://app.example"),
+  nodeToken: oneOf("what balsa token create prints", (value) => /^[\x21-\x7e]+$/.test(String(value))),
+  tokens: oneOf('"off", "accepted" or "required"', (value) => tokenModes.some((mode) => mode === value)),
+  cacheOrigins: folderUrls,
+  caches: oneOf("{ thumbnails: (key) => valueOf(key) }, or { thumbnails: { load, ttlMs: 60_000 } }", isCaches),
+  valueBytesMax: aNumber(0, valueBytesMaxMax),
+  tickMs: aWholeNumber(tickMsMin, tickMsMax),
+  electionTimeoutTicks: aWholeNumber(electionTimeoutTicksMin, electionTimeoutTicksMax),
+  leaseReads: aBoolean,
+  historyBytesMax: aNumber(0, Number.POSITIVE_INFINITY),
+  snapshotLogBytes: aNumber(0, Number.POSITIVE_INFINITY),
+  slowRequestMs: aNumber(0, Number.POSITIVE_INFINITY),
+  backups: oneOf('{ directory: "./backups", everyMs: 86_400_000, keep: 7 }', isBackupPlan),
+  log: aFunction,
+  signal: aSignal,
+};
+
+/** Of a join; the other kinds have nothing beside their kind. */
+const joinExpectations: Readonly<Record<string, Expectation>> = {
+  kind: () => null,
+  url: aUrl,
+  learner: aBoolean,
+};
+
+const pemSource = oneOf(
+  "the path of a PEM file, or what it holds",
+  (value) => (typeof value === "string" && value !== "") || ArrayBuffer.isView(value),
+);
+
+const tlsExpectations: Readonly<Record<string, Expectation>> = {
+  cert: pemSource,
+  key: pemSource,
+  ca: pemSource,
+  mode: oneOf(tlsModes.map((mode) => `"${mode}"`).join(" or "), (value) => tlsModes.some((mode) => mode === value)),
+};
+
+const ofEachNode: readonly Exclude<OfEachNode, "data" | "peerTls" | "log">[] = [
+  "id",
+  "http",
+  "raft",
+  "begin",
+  "advertiseHttp",
+  "advertiseRaft",
+  "nodeToken",
+];
+
+/** Throws a StartError; options that are undefined count as left out. */
+export function checkNodeOptions(options: StartOptions): void {
+  requireObject("startNode", options, '{ data: "./data" }');
+  checkNames("startNode", options, Object.keys(nodeExpectations));
+  checkValues("", options, nodeExpectations);
+  if (fieldOf(options.begin, "kind") === "join") {
+    if (fieldOf(options.begin, "url") === undefined) refuse("begin.url", undefined, aUrl(undefined) ?? "");
+    checkValues("begin.", options.begin ?? {}, joinExpectations);
+  }
+  checkTls("tls", options.tls, ["cert", "key"]);
+  checkTls("peerTls", options.peerTls, ["cert", "key", "ca"]);
+  checkCredentials(options);
+  checkData(options);
+}
+
+/** The `user:password@` of a URL is sent as Basic authentication, which a token would replace. */
+function checkCredentials({ begin, peers = [], nodeToken }: StartOptions): void {
+  const others = begin?.kind === "join" ? [begin.url, ...peers] : peers;
+  if (nodeToken === undefined || !others.some((url) => hasCredentials(new URL(url)))) return;
+  throw new StartError(
+    "a URL in begin or peers has user:password@, and nodeToken is given too; the Authorization header takes only one",
+  );
+}
+
+/** Throws a StartError; what `startNode` checks as well is left to it. */
+export function checkClusterOptions(options: ClusterOptions): void {
+  requireObject("startCluster", options, "{ nodes: 3 }");
+  const names = [...Object.keys(nodeExpectations), "nodes"];
+  const directory = Object.keys(options).find((name) => meantBy(name, names) === "data");
+  if (directory !== undefined && fieldOf(options, directory) !== undefined) {
+    throw new StartError(
+      `startCluster does not take ${directory}: its nodes are in a temporary directory that is removed when the cluster ` +
+        "closes. Start nodes that keep their data with startNode, each on a directory of its own",
+    );
+  }
+  if (fieldOf(options, "peerTls") !== undefined) {
+    throw new StartError(
+      "startCluster does not take peerTls: each node needs a certificate of its own. Its nodes reach each other on " +
+        "loopback; start nodes of several machines with startNode",
+    );
+  }
+  for (const name of ofEachNode) {
+    if (fieldOf(options, name) !== undefined)
+      warnOnce(`startCluster does not take ${name}: it chooses one for each node`);
+  }
+  checkNames("startCluster", options, names);
+  const { nodes: _, ...shared } = options;
+  checkValues("", shared, nodeExpectations);
+  checkTls("tls", options.tls, ["cert", "key"]);
+}
+
+/** Left to itself, a name that does not exist here, as `requestCert`, would protect nothing. */
+function checkTls(option: string, tls: object | undefined, needed: readonly string[]): void {
+  if (tls === undefined) return;
+  const known = Object.keys(tlsExpectations);
+  const unknown = Object.keys(tls).find((name) => !known.includes(name) && fieldOf(tls, name) !== undefined);
+  if (unknown !== undefined) throw new StartError(`${option} does not take ${unknown}: it takes ${known.join(", ")}`);
+  checkValues(`${option}.`, tls, tlsExpectations);
+  const missing = fieldOf(tls, "mode") === "off" ? undefined : needed.find((name) => fieldOf(tls, name) === undefined);
+  if (missing !== undefined) refuse(`${option}.${missing}`, undefined, pemSource(undefined) ?? "");
+}
+
+/** A variable of the environment that is not set would otherwise lose a store without a word. */
+function checkData(options: StartOptions): void {
+  if (options.data !== undefined || !Object.hasOwn(options, "data")) return;
+  const temporary = "without a directory, the store is in a temporary one that is removed when the node closes";
+  if (options.begin !== undefined) refuse("data", undefined, `the path of a directory: ${temporary}`);
+  warnOnce(`data is undefined: ${temporary}`);
+}
+
+function requireObject(caller: string, options: unknown, example: string): void {
+  if (typeof options === "object" && options !== null && !Array.isArray(options)) return;
+  throw new StartError(`${caller} takes its options as an object, as ${example}, not ${shown(options)}`);
+}
+
+function checkValues(prefix: string, options: object, expectations: Readonly<Record<string, Expectation>>): void {
+  for (const [name, value] of Object.entries(options)) {
+    const expected = value === undefined ? null : expectations[name]?.(value);
+    if (typeof expected === "string") refuse(`${prefix}${name}`, value, expected);
+  }
+}
+
+function refuse(name: string, value: unknown, expected: string): never {
+  throw new StartError(`${name} is ${shown(value)}, and has to be ${expected}`);
+}
+
+function isBackupPlan(value: unknown): boolean {
+  const [directory, everyMs, keep, tokens] = ["directory", "everyMs", "keep", "tokens"].map((name) =>
+    fieldOf(value, name),
+  );
+  if (tokens !== undefined && typeof tokens !== "boolean") return false;
+  const isDirectory = typeof directory === "string" && directory !== "";
+  return isDirectory && Number(everyMs) >= backupEveryMsMin && Number.isInteger(keep) && Number(keep) >= 1;
+}
+
+function isObject(value: unknown): boolean {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+function fieldOf(value: unknown, name: string): unknown {
+  return typeof value === "object" && value !== null ? (value as Readonly<Record<string, unknown>>)[name] : undefined;
+}

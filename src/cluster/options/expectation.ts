@@ -1,0 +1,79 @@
+/**
+ * @module
+ * What a value from a program has to be, in words for the one who wrote it.
+ */
+
+import { parseAddress } from "../../base/address/address.ts";
+import { originUrl } from "../../base/cache/origin-url.ts";
+import { quoted } from "../../base/errors/secret.ts";
+
+/** Null when the value is right; otherwise what it has to be, to be read after "has to be". */
+export type Expectation = (value: unknown) => string | null;
+
+/** A wrong value as a message shows it. */
+export function shown(value: unknown): string {
+  if (typeof value === "string") return quoted(value, 60);
+  if (typeof value === "function") return "a function";
+  if (Array.isArray(value)) return value.length === 0 ? "an empty list" : "a list";
+  if (typeof value === "object" && value !== null) return "an object";
+  return String(value);
+}
+
+export function oneOf(expected: string, isRight: (value: unknown) => boolean): Expectation {
+  return (value) => (isRight(value) ? null : expected);
+}
+
+export const aBoolean: Expectation = oneOf("true or false", (value) => typeof value === "boolean");
+
+export const aFunction: Expectation = oneOf("a function", (value) => typeof value === "function");
+
+export const aSignal: Expectation = oneOf(
+  "an AbortSignal, as the `signal` of an AbortController",
+  (value) => typeof value === "object" && value !== null && "aborted" in value && "addEventListener" in value,
+);
+
+export const anAddress: Expectation = oneOf(
+  'host:port, as "127.0.0.1:8091"',
+  (value) => typeof value === "string" && parseAddress(value) !== null,
+);
+
+export const aUrl: Expectation = oneOf('the URL of a node, as "http://127.0.0.1:8091"', isUrl);
+
+export const urls: Expectation = oneOf('a list of URLs, as ["http://127.0.0.1:8091"]', (value) =>
+  isListOf(value, isUrl),
+);
+
+export const folderUrls: Expectation = oneOf(
+  'a list of URLs that end in /, as ["http://127.0.0.1:3000/images/"]',
+  (value) => isListOf(value, (item) => typeof item === "string" && originUrl(item) !== null),
+);
+
+/** `example` is one of them. */
+export function textsAs(example: string): Expectation {
+  return oneOf(`a list of strings, as ["${example}"]`, isListOfText);
+}
+
+/** From `least` to `most`, both included. */
+export function aNumber(least: number, most: number): Expectation {
+  const expected =
+    most === Number.POSITIVE_INFINITY ? `a number from ${least} up` : `a number from ${least} to ${most}`;
+  return oneOf(expected, (value) => typeof value === "number" && value >= least && value <= most);
+}
+
+export function aWholeNumber(least: number, most: number): Expectation {
+  const isRight = (value: unknown): boolean =>
+    Number.isInteger(value) && Number(value) >= least && Number(value) <= most;
+  return oneOf(`a whole number from ${least} to ${most}`, isRight);
+}
+
+export function isListOfText(value: unknown): value is readonly string[] {
+  return isListOf(value, (item) => typeof item === "string");
+}
+
+function isListOf(value: unknown, isRight: (item: unknown) => boolean): boolean {
+  return Array.isArray(value) && value.every(isRight);
+}
+
+function isUrl(value: unknown): boolean {
+  return typeof value === "string" && /^https?:$/.test(URL.canParse(value) ? new URL(value).protocol : "");
+}

@@ -1,0 +1,112 @@
+/**
+ * @module
+ * Options that `startNode` and `startCluster` do not know: refused where data would be lost or exposed without what was
+ * meant, warned of once elsewhere.
+ */
+
+import { StartError } from "../../base/errors/balsa-error.ts";
+import { nearest } from "../../base/errors/nearest.ts";
+import type { NodeOptions } from "./options.ts";
+
+/** What happens without each of these. */
+const guarding: Partial<Record<keyof NodeOptions, string>> = {
+  data: "without it, the store is in a temporary directory that is removed when the node closes",
+  begin: "without it, the node begins a cluster of its own",
+  peers: "without it, a second cluster may begin beside the one of these nodes",
+  tls: "without it, what clients send can be read on its way",
+  peerTls: "without it, nodes take anyone for a node",
+  allowedHosts: "it limits who may connect",
+  corsOrigins: "it limits who may connect",
+};
+
+/** What other stores and frameworks call it, in lower case. */
+const otherNames: Readonly<Record<string, keyof NodeOptions>> = {
+  databasepath: "data",
+  datadir: "data",
+  datadirectory: "data",
+  datapath: "data",
+  dbpath: "data",
+  dir: "data",
+  directory: "data",
+  folder: "data",
+  location: "data",
+  path: "data",
+  storage: "data",
+  bootstrap: "begin",
+  join: "begin",
+  seed: "begin",
+  seeds: "peers",
+  members: "peers",
+  ca: "tls",
+  cert: "tls",
+  certificate: "tls",
+  https: "tls",
+  ssl: "tls",
+  hosts: "allowedHosts",
+  cors: "corsOrigins",
+  origins: "corsOrigins",
+  cache: "caches",
+  allowedorigins: "corsOrigins",
+  address: "http",
+  host: "http",
+  listen: "http",
+  port: "http",
+  name: "id",
+  logger: "log",
+};
+
+/** What sounds as if it protected the store. */
+const protection: ReadonlySet<string> = new Set([
+  "auth",
+  "credentials",
+  "password",
+  "secret",
+  "token",
+  "tokens",
+  "user",
+  "username",
+]);
+
+const warned = new Set<string>();
+
+/** `caller` is the function that was given `options`; `known` are the names that it takes. */
+export function checkNames(caller: string, options: object, known: readonly string[]): void {
+  for (const [name, value] of Object.entries(options)) {
+    if (value === undefined || known.includes(name)) continue;
+    if (protection.has(plainOf(name))) {
+      throw new StartError(
+        `${caller} does not take ${name}, which would protect nothing. Tokens are made in the cluster (balsa token ` +
+          'create), and tokens: "required" asks clients for them',
+      );
+    }
+    const meant = meantBy(name, known);
+    const loss = meant === undefined || Object.hasOwn(options, meant) ? undefined : lossWithout(meant);
+    if (loss !== undefined) throw new StartError(`${caller} does not take ${name}. Did you mean ${meant}? ${loss}`);
+    warnOnce(
+      `${caller} does not take ${name}. ${meant === undefined ? `It takes ${known.join(", ")}` : `Did you mean ${meant}?`}`,
+    );
+  }
+}
+
+/** The option that has this name here, or the nearest to it. */
+export function meantBy(name: string, known: readonly string[]): string | undefined {
+  if (known.includes(name)) return name;
+  const other = otherNames[plainOf(name)];
+  return other !== undefined && known.includes(other) ? other : nearest(name, known);
+}
+
+function plainOf(name: string): string {
+  return name.toLowerCase().replace(/[^a-z]/g, "");
+}
+
+function lossWithout(name: string): string | undefined {
+  const loss = Object.entries(guarding).find(([option]) => option === name)?.[1];
+  return loss === undefined ? undefined : `${loss.charAt(0).toUpperCase()}${loss.slice(1)}`;
+}
+
+/** Programs start with such options today, so this only tells their author. */
+export function warnOnce(text: string): void {
+  if (warned.has(text)) return;
+  warned.add(text);
+  process.emitWarning(text, "BalsaWarning");
+}

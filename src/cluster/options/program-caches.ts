@@ -1,0 +1,87 @@
+/**
+ * @module
+ * Cache groups whose values the embedding program gives: what it says of them, and the calls of its functions.
+ */
+
+import type { ProgramCache } from "../../actors/protocol/config.ts";
+import type { IngressToMain, MainToIngress } from "../../actors/protocol/main-ingress.ts";
+import { isGroupName } from "../../base/cache/group-name.ts";
+import { messageOf } from "../../base/errors/caught.ts";
+import type { CacheOptions, LoadCached, ProgramCaches } from "./cache-options.ts";
+import type { NodeOptions } from "./options.ts";
+
+const timeoutMsMax = 60_000;
+
+/** Whether a program's `caches` can be used. */
+export function isCaches(value: unknown): value is ProgramCaches {
+  if (typeof value !== "object" || value === null) return false;
+  return Object.entries(value).every(([name, cache]) => isGroupName(name) && isCache(cache));
+}
+
+function isCache(value: unknown): boolean {
+  if (typeof value === "function") return true;
+  if (typeof value !== "object" || value === null || !("load" in value)) return false;
+  const { load, ...bounds } = value;
+  const known = { bytesMax: 1, ttlMs: 1, staleWhileRevalidateMs: 0, timeoutMs: 1 };
+  const isBound = ([name, bound]: [string, unknown]): boolean => {
+    if (bound === undefined) return true;
+    const least = Object.entries(known).find(([each]) => each === name)?.[1];
+    const most = name === "timeoutMs" ? timeoutMsMax : Number.MAX_SAFE_INTEGER;
+    const isInRange = typeof bound === "number" && least !== undefined && bound >= least && bound <= most;
+    return isInRange && (name !== "bytesMax" || Number.isInteger(bound));
+  };
+  return typeof load === "function" && Object.entries(bounds).every(isBound);
+}
+
+export function programCachesOf(caches: ProgramCaches): readonly ProgramCache[] {
+  return Object.entries(caches).map(([name, given]) => {
+    const options: Partial<CacheOptions> = typeof given === "function" ? {} : given;
+    const { bytesMax = 64 * 1024 * 1024, ttlMs, staleWhileRevalidateMs: staleMs = 0, timeoutMs = 5_000 } = options;
+    return { name, bytesMax, ...(ttlMs === undefined ? {} : { ttlMs }), staleMs, timeoutMs };
+  });
+}
+
+/** Of failures of one group, one is told in this time. */
+const failuresApartMs = 1_000;
+
+/** Calls the program's functions as ingress asks. */
+export class ProgramValues {
+  readonly #caches: ProgramCaches;
+  readonly #options: Pick<NodeOptions, "valueBytesMax" | "log">;
+  readonly #toldAtMs = new Map<string, number>();
+
+  constructor(caches: ProgramCaches, options: Pick<NodeOptions, "valueBytesMax" | "log">) {
+    this.#caches = caches;
+    this.#options = options;
+  }
+
+  /** Never rejects: the program's log says why a function failed. */
+  async answer({ loadId, group, key }: IngressToMain): Promise<MainToIngress> {
+    try {
+      const value = await load(this.#caches[group], key);
+      const [bytes, bytesMax] = [value?.length ?? 0, this.#options.valueBytesMax];
+      if (bytes <= bytesMax) return { kind: "valueLoaded", loadId, value };
+      throw new RangeError(`the value has ${bytes} bytes, and valueBytesMax is ${bytesMax}`);
+    } catch (cause) {
+      this.#tell(group, messageOf(cause));
+      return { kind: "valueFailed", loadId };
+    }
+  }
+
+  #tell(group: string, failure: string): void {
+    const nowMs = performance.now();
+    if (nowMs - (this.#toldAtMs.get(group) ?? Number.NEGATIVE_INFINITY) < failuresApartMs) return;
+    this.#toldAtMs.set(group, nowMs);
+    const message = `cache group ${group}: ${failure}`;
+    this.#options.log({ level: "warn", actor: "main", message, fields: { group } });
+  }
+}
+
+async function load(cache: LoadCached | CacheOptions | undefined, key: string): Promise<Uint8Array | null> {
+  const value = await (typeof cache === "function" ? cache(key) : cache?.load(key));
+  if (value === undefined || value === null) return null;
+  if (typeof value === "string") return Buffer.from(value);
+  // Of any realm: test runners such as Jest have their own Uint8Array.
+  if (ArrayBuffer.isView(value)) return new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
+  throw new TypeError(`load gave ${typeof value}, and has to give a string, a Uint8Array, or null`);
+}

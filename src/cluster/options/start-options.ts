@@ -1,0 +1,73 @@
+/**
+ * @module
+ * What a program left out of a node's options, filled in.
+ */
+
+import { withoutSecrets } from "../../base/errors/secret.ts";
+import { type PemSource, pathOf } from "../../base/tls/source.ts";
+import { temporaryDirectory } from "../host/temporary-directory.ts";
+import { defaults } from "./defaults.ts";
+import type { LogLine, NodeOptions, StartOptions } from "./options.ts";
+import type { TlsOptions } from "./tls-options.ts";
+import { intendedPath, isLiteralPath } from "./user-path.ts";
+
+/** Makes the directory when none is named: then it is temporary, and the node's to remove. Undefined is left out. */
+export async function completeOptions(
+  asked: StartOptions,
+): Promise<{ readonly options: NodeOptions; readonly temporary: boolean }> {
+  const given: StartOptions = Object.fromEntries(Object.entries(asked).filter(([, value]) => value !== undefined));
+  const temporary = given.data === undefined;
+  const options: NodeOptions = {
+    id: "n1",
+    http: "127.0.0.1:0",
+    raft: "127.0.0.1:0",
+    begin: temporary ? { kind: "bootstrap" } : { kind: "continue" },
+    heal: true,
+    insecure: false,
+    allowedHosts: [],
+    corsOrigins: [],
+    valueBytesMax: defaults.valueBytesMax,
+    tickMs: defaults.tickMs,
+    electionTimeoutTicks: defaults.electionTimeoutTicks,
+    leaseReads: false,
+    historyBytesMax: defaults.historyBytesMax,
+    slowRequestMs: defaults.slowRequestMs,
+    ...given,
+    ...intendedPaths(given),
+    log: (line) => given.log?.(lineWithoutSecrets(line)),
+    data: given.data === undefined ? await temporaryDirectory() : intendedPath(given.data, "data"),
+  };
+  if (isLiteralPath(options.data)) {
+    const message =
+      `the data directory ${JSON.stringify(options.data)} exists under exactly this name, so it is used. ` +
+      "If ~, quotes or white space were not meant literally, stop the node and move the directory";
+    options.log({ level: "warn", actor: "main", message, fields: {} });
+  }
+  return { options, temporary };
+}
+
+function intendedPaths({ backups, tls, peerTls }: StartOptions): StartOptions {
+  return {
+    ...(backups && { backups: { ...backups, directory: intendedPath(backups.directory, "backups.directory") } }),
+    ...(tls && { tls: withIntendedFiles(tls, "tls") }),
+    ...(peerTls && { peerTls: withIntendedFiles(peerTls, "peerTls") }),
+  };
+}
+
+function withIntendedFiles<Options extends TlsOptions>(options: Options, option: string): Options {
+  const files: Record<string, PemSource> = {};
+  for (const name of ["cert", "key", "ca"] as const) {
+    const source = options[name];
+    const path = source === undefined ? undefined : pathOf(source);
+    if (path !== undefined) files[name] = intendedPath(path, `${option}.${name}`);
+  }
+  return { ...options, ...files };
+}
+
+function lineWithoutSecrets(line: LogLine): LogLine {
+  const fields = Object.entries(line.fields).map(([name, value]) => [
+    name,
+    typeof value === "string" ? withoutSecrets(value) : value,
+  ]);
+  return { ...line, message: withoutSecrets(line.message), fields: Object.fromEntries(fields) };
+}

@@ -1,0 +1,82 @@
+/**
+ * @module
+ * Paths and values that no shell has processed. Unit files, `--data=~/x` and `docker run --env-file` pass on `~`, quotes and
+ * the CR of a Windows line ending literally.
+ */
+
+import { existsSync, readdirSync } from "node:fs";
+import { homedir } from "node:os";
+import { join } from "node:path";
+import { StartError } from "../../base/errors/balsa-error.ts";
+
+const homePrefix = /^~(?=$|[/\\])/;
+
+/**
+ * Removes white space and matching quotes around a value.
+ *
+ * @example
+ * unquote('"debug"\r'); // debug
+ */
+export function unquote(text: string): string {
+  const trimmed = text.trim();
+  const [, double, single] = /^(?:"([^"]*)"|'([^']*)')$/.exec(trimmed) ?? [];
+  const inner = double ?? single;
+  return inner === undefined ? trimmed : unquote(inner);
+}
+
+/**
+ * Returns the path that the user meant: unquoted, and with `~` expanded. A path that exists under its literal name is
+ * returned unchanged, because an earlier release may have stored data there.
+ *
+ * Throws a StartError that begins with `setting` if the meaning is unclear. It omits the value, which may be a secret.
+ *
+ * @example
+ * intendedPath("~/balsa\r", "data"); // /home/ada/balsa
+ */
+export function intendedPath(given: string, setting: string): string {
+  const exists = existsSync(given);
+  if (exists && !isEmptyDirectory(given)) return given;
+  const path = expandHome(unquote(given));
+  const problem = problemOf(path);
+  // An empty directory under the literal name must not hide the intended one.
+  if (exists) return problem === undefined && existsSync(path) ? path : given;
+  if (problem !== undefined) throw new StartError(`${setting}: ${problem}`);
+  return path;
+}
+
+/** Whether `intendedPath` would change or reject this path if it did not exist. */
+export function isLiteralPath(path: string): boolean {
+  return unquote(path) !== path || path.includes("\r") || problemOf(path) !== undefined;
+}
+
+/** True if the directory holds nothing but the `lost+found` of a volume. False if it cannot be read. */
+export function isEmptyDirectory(path: string): boolean {
+  try {
+    return readdirSync(path).every((name) => name === "lost+found");
+  } catch {
+    return false;
+  }
+}
+
+/** Leaves `~` in place if the user has no home directory. */
+function expandHome(path: string): string {
+  if (!homePrefix.test(path)) return path;
+  try {
+    const home = homedir();
+    return home === "" ? path : join(home, path.slice(1));
+  } catch {
+    return path;
+  }
+}
+
+function problemOf(path: string): string | undefined {
+  if (path === "") return "the path is empty";
+  if (homePrefix.test(path)) return "the path begins with ~, but this user has no home directory; write the full path";
+  if (/^~[\w.-]+\//.test(path)) return "~user is not expanded; write the full path";
+  if (/^\$\{?[A-Z_]/.test(path)) return "variables in the path are not expanded; write the full path";
+  // As in `$BASE/n1`, where BASE comes from a file with Windows line endings.
+  if (path.includes("\r") && !existsSync(path.slice(0, path.lastIndexOf("\r") + 1)))
+    return "the path has a carriage return inside; save the file that sets it with LF line endings";
+  if (/^["']|"$/.test(path)) return "the path has quotes that do not enclose all of it; remove them";
+  return undefined;
+}

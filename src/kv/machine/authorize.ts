@@ -1,0 +1,94 @@
+/**
+ * @module
+ * A write is judged again when it is applied, by the tokens and leases there. So neither a node that lags nor one that was
+ * cut off lets anything in that is no longer allowed.
+ *
+ * All nodes have to judge the same: what changes a verdict here or in `right.ts` needs a new level (docs/formats.md).
+ */
+
+import type { Command, Operation, Principal } from "../command.ts";
+import { isAllowed, type LeaseUse, leasesUsed, outside, type Rights } from "../permission.ts";
+import type { Refusal } from "../result.ts";
+import { attachmentScanWithin } from "../rows/keys.ts";
+import type { Crc32 } from "../rows/record.ts";
+import type { RowReader, Scan } from "../rows/row.ts";
+import type { Steps } from "../rows/steps.ts";
+import { readSetting, type Setting } from "../setting.ts";
+import { decodeToken, type Token } from "../token.ts";
+import type { Execution } from "./execution.ts";
+import type { ResultCodec } from "./idempotency.ts";
+import type { LeaseRecord } from "./lease.ts";
+import { encodeOwner, overlapsOwner, ownsKey } from "./lease-owner.ts";
+
+const revoked: Refusal = { kind: "tokenRevoked" };
+const forbidden: Refusal = { kind: "forbidden" };
+
+const decoded = new WeakMap<Setting, Token | undefined>();
+
+/** Of one setting, it is decoded once. */
+function tokenOf(setting: Setting, codec: Pick<ResultCodec, "decode">): Token | undefined {
+  if (!decoded.has(setting)) decoded.set(setting, decodeToken(setting.value, codec));
+  return decoded.get(setting);
+}
+
+/**
+ * Why the token may not do it; null when it may, and for a command without one. A token's end is no matter here: clocks
+ * differ, and the same command must do the same on every node. The node that took the request has looked at its own.
+ */
+export function* judge(
+  { settings, batch, codec }: Execution,
+  principal: Principal | undefined,
+  operation: Operation,
+): Steps<Refusal | null> {
+  if (principal === undefined) return null;
+  const rights = rightsOf(settings.get({ space: "tokens", name: principal.token }), principal, codec);
+  if (rights === undefined) return revoked;
+  if (!isAllowed({ kind: "operation", operation }, rights)) return forbidden;
+  const uses = leasesUsed(operation);
+  if (rights.admin || uses.length === 0) return null;
+  if (!uses.every((use) => ownerPermits(batch.leases.get(use.leaseId), use, rights))) return forbidden;
+  const others = outside(rights.write);
+  for (const leaseId of new Set(uses.map((use) => use.leaseId))) {
+    const lease = batch.leases.get(leaseId);
+    if (lease === undefined || lease.keys === 0) continue;
+    if (yield* batch.leases.holdsKeyIn(leaseId, others)) return forbidden;
+  }
+  return null;
+}
+
+/** A lease takes only keys within its owner's prefixes. An empty one serves only tokens that overlap them. */
+function ownerPermits(lease: LeaseRecord | undefined, { key }: LeaseUse, { write }: Rights): boolean {
+  if (lease?.owner === undefined) return true;
+  if (key !== undefined) return ownsKey(lease.owner, key);
+  return lease.keys > 0 || overlapsOwner(lease.owner, write);
+}
+
+/** The owner to record in the leases that the current command grants. */
+export function ownerOfNewLeases({ leaseOwner, settings, codec }: Execution): Uint8Array | undefined {
+  if (leaseOwner === undefined) return undefined;
+  const rights = rightsOf(settings.get({ space: "tokens", name: leaseOwner.token }), leaseOwner, codec);
+  return rights && encodeOwner(rights);
+}
+
+/** What `judge` will want to read in order, as far as the rows before the batch tell. */
+export function scansOfJudgement(
+  { principal, operation }: Command,
+  reader: RowReader,
+  { crc32, codec }: { readonly crc32: Crc32; readonly codec: Pick<ResultCodec, "decode"> },
+): readonly Scan[] {
+  const uses = principal === undefined ? [] : leasesUsed(operation);
+  if (principal === undefined || uses.length === 0) return [];
+  const rights = rightsOf(readSetting(reader, { space: "tokens", name: principal.token }, crc32), principal, codec);
+  if (rights === undefined || rights.admin) return [];
+  const others = outside(rights.write);
+  return uses.flatMap(({ leaseId }) => others.map(({ from, to }) => attachmentScanWithin(leaseId, from, to)));
+}
+
+/** Undefined when there is no such token any more. */
+function rightsOf(
+  setting: Setting | undefined,
+  { index }: Principal,
+  codec: Pick<ResultCodec, "decode">,
+): Rights | undefined {
+  return setting?.index === index ? tokenOf(setting, codec)?.rights : undefined;
+}

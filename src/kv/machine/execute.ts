@@ -1,0 +1,254 @@
+/**
+ * @module
+ * What one command does to the state.
+ *
+ * A command that reads ranges may need rows that have to be read first. It may be given up then, and must leave no trace. So
+ * it stages its changes only after it has read everything. A large one rests on its way (`Steps`).
+ */
+
+import type { Condition, KeyValue, Operation } from "../command.ts";
+import { operationsMax } from "../limits.ts";
+import type { Refusal, Result } from "../result.ts";
+import { attachmentScan, currentScan } from "../rows/keys.ts";
+import type { ValueRecord } from "../rows/record.ts";
+import type { Scan } from "../rows/row.ts";
+import type { Steps } from "../rows/steps.ts";
+import { changesKeyTwice, type Transaction } from "../transaction.ts";
+import { ownerOfNewLeases } from "./authorize.ts";
+import { type Execution, type ExecutionOutcome, isRest, type Staging, staged, unchanged } from "./execution.ts";
+import { prepareLeaseEnd, prepareLeaseEnds } from "./lease-end.ts";
+import { leaseBytesOf } from "./staged-batch.ts";
+import { type Draft, draftTransaction } from "./transaction-run.ts";
+
+/** What is surely to be read in order before the operation can be executed; it may turn out to need more. */
+export function scansOf(operation: Operation): readonly Scan[] {
+  if (isSmall(operation)) return [];
+  switch (operation.kind) {
+    case "deleteRange":
+      return [currentScan(operation.range, "asc")];
+    case "leaseRevoke":
+    case "leaseExpire":
+      return [attachmentScan(operation.leaseId)];
+    case "leasesExpire":
+      return operation.leases.map(({ leaseId }) => attachmentScan(leaseId));
+    case "putAll":
+    case "txn":
+      return [];
+  }
+}
+
+/** Whether an operation needs no rows in order and changes few keys. */
+const small = {
+  put: true,
+  putAll: false,
+  delete: true,
+  deleteRange: false,
+  txn: false,
+  leaseGrant: true,
+  leaseKeepAlive: true,
+  leaseRevoke: false,
+  leaseExpire: false,
+  leasesExpire: false,
+  sessionOpen: true,
+  setting: true,
+  compact: true,
+} as const;
+
+type SmallKind = { [Kind in Operation["kind"]]: (typeof small)[Kind] extends true ? Kind : never }[Operation["kind"]];
+
+export type SmallOperation = Extract<Operation, { kind: SmallKind }>;
+
+export function isSmall(operation: Operation): operation is SmallOperation {
+  return small[operation.kind];
+}
+
+export function executeSmall(execution: Execution, operation: SmallOperation): ExecutionOutcome {
+  switch (operation.kind) {
+    case "put":
+      return executePut(execution, operation);
+    case "delete":
+      return executeDelete(execution, operation);
+    case "leaseGrant":
+      return grantLease(execution, operation.ttlMs);
+    case "leaseKeepAlive":
+      return keepLeases(execution, operation.leaseIds);
+    case "sessionOpen":
+      return { result: execution.writeSessions.open(operation.sessionId, execution.time), changed: false };
+    case "setting":
+      return { result: execution.settings.change(operation, execution.index), changed: false };
+    case "compact":
+      return { result: compact(execution, operation.revision), changed: false };
+  }
+}
+
+/** Looks at all that the operation needs. Only what it gives stages changes, and asks for no rows any more. */
+export function* prepare(execution: Execution, operation: Operation): Steps<Staging> {
+  if (isSmall(operation)) return () => executeSmall(execution, operation);
+  switch (operation.kind) {
+    case "putAll":
+      return () => putAll(execution, operation.pairs);
+    case "deleteRange": {
+      const transaction = { compares: [], success: [operation], failure: [] };
+      const staging = yield* prepareTransaction(execution, transaction);
+      return function* () {
+        const { result, changed } = yield* staged(staging);
+        const [deletion] = result.kind === "txn" && result.results !== null ? result.results : [];
+        if (deletion?.kind !== "delete") return { result, changed };
+        return { result: { kind: "deleted", deleted: deletion.deleted }, changed };
+      };
+    }
+    case "txn":
+      return yield* prepareTransaction(execution, operation.transaction);
+    case "leaseRevoke":
+    case "leaseExpire":
+      return yield* prepareLeaseEnd(execution, operation);
+    case "leasesExpire":
+      return yield* prepareLeaseEnds(execution, operation.leases);
+  }
+}
+
+function* putAll(
+  { batch, itemsPerStep, revision, time }: Execution,
+  pairs: readonly KeyValue[],
+): Steps<ExecutionOutcome> {
+  for (const [ordinal, { key, value }] of pairs.entries()) {
+    if (isRest(ordinal, itemsPerStep)) yield null;
+    batch.put(key, value, 0, { revision, ordinal }, time);
+  }
+  return { result: { kind: "putAll" }, changed: true };
+}
+
+function executePut(execution: Execution, operation: Extract<Operation, { kind: "put" }>): ExecutionOutcome {
+  const { batch, revision, time } = execution;
+  const { key, value, leaseId, ttlMs, condition } = operation;
+  if (condition.kind !== "none") {
+    const present = batch.present(key);
+    if (!holds(condition, present)) return conditionFailed(present);
+  }
+  const position = { revision, ordinal: 0 };
+  if (ttlMs !== undefined) {
+    const granted = firstLeaseId(execution);
+    batch.leases.grant(granted, { ttlMs, implicit: true, owner: ownerOfNewLeases(execution) }, time);
+    batch.put(key, value, granted, position, time);
+    return { result: { kind: "put", modRevision: revision, leaseId: granted }, changed: true };
+  }
+  if (leaseId !== 0) {
+    const refusal = leaseRefusal(execution, [{ key, value, leaseId }]);
+    if (refusal !== null) return { result: refusal, changed: false };
+  }
+  batch.put(key, value, leaseId, position, time);
+  return { result: { kind: "put", modRevision: revision }, changed: true };
+}
+
+function executeDelete(execution: Execution, operation: Extract<Operation, { kind: "delete" }>): ExecutionOutcome {
+  const { batch, revision, time } = execution;
+  const present = batch.present(operation.key);
+  if (!holds(operation.condition, present)) return conditionFailed(present);
+  if (present === undefined) return { result: { kind: "deleted", deleted: 0 }, changed: false };
+  batch.delete(operation.key, present.row, { revision, ordinal: 0 }, time);
+  return { result: { kind: "deleted", deleted: 1 }, changed: true };
+}
+
+function grantLease(execution: Execution, ttlMs: number): ExecutionOutcome {
+  const leaseId = firstLeaseId(execution);
+  execution.batch.leases.grant(leaseId, { ttlMs, implicit: false, owner: ownerOfNewLeases(execution) }, execution.time);
+  return { result: { kind: "leaseGranted", leaseId, ttlMs }, changed: false };
+}
+
+function keepLeases({ batch, time }: Execution, leaseIds: readonly number[]): ExecutionOutcome {
+  const leases = leaseIds.map((leaseId) => {
+    const lease = batch.leases.get(leaseId);
+    if (lease !== undefined) batch.leases.renew(leaseId, lease, time);
+    return { leaseId, ttlMs: lease?.ttlMs ?? 0 };
+  });
+  return { result: { kind: "leasesKept", leases }, changed: false };
+}
+
+function compact(execution: Execution, compactedRevision: number): Result {
+  const present = execution.revision - 1;
+  if (compactedRevision === 0 || compactedRevision > present) return { kind: "wrongRevision", revision: present };
+  if (compactedRevision <= execution.compactedRevision)
+    return { kind: "alreadyCompacted", compactedRevision: execution.compactedRevision };
+  execution.compactedRevision = compactedRevision;
+  return { kind: "compacted", compactedRevision };
+}
+
+/** A lease's id: the place of its command in the log, and its own in the command. Never used twice, and never 0. */
+function firstLeaseId({ index }: Execution): number {
+  return index * operationsMax;
+}
+
+function* prepareTransaction(execution: Execution, transaction: Transaction): Steps<Staging> {
+  const { batch, limits, itemsPerStep, revision } = execution;
+  if (changesKeyTwice(transaction)) return unchanged({ kind: "keyChangedTwice" });
+  const options = { limits, revision, firstLeaseId: firstLeaseId(execution), itemsPerStep };
+  const draft = yield* draftTransaction(transaction, batch, options);
+  if (draft.kind !== "draft") return unchanged(draft);
+  const puts: LeasedPut[] = [];
+  for (const change of draft.changes)
+    if (change.kind === "put" && change.ttlMs === 0 && change.record.leaseId !== 0)
+      puts.push({ key: change.key, value: change.record.value, leaseId: change.record.leaseId });
+  const refusal = leaseRefusal(execution, puts);
+  return refusal === null ? () => stageDraft(execution, draft) : unchanged(refusal);
+}
+
+function* stageDraft(execution: Execution, draft: Draft): Steps<ExecutionOutcome> {
+  const { batch, itemsPerStep, revision, time } = execution;
+  batch.expect(draft.changedKeys);
+  let ordinal = 0;
+  for (const change of draft.changes) {
+    if (change.kind === "delete") {
+      for (const { key, value: row } of change.rows) {
+        if (isRest(ordinal, itemsPerStep)) yield null;
+        batch.delete(key, row, { revision, ordinal: ordinal++ }, time);
+      }
+      continue;
+    }
+    const { key, record, ttlMs } = change;
+    if (ttlMs > 0)
+      batch.leases.grant(record.leaseId, { ttlMs, implicit: true, owner: ownerOfNewLeases(execution) }, time);
+    batch.put(key, record.value, record.leaseId, { revision, ordinal: ordinal++ }, time);
+  }
+  const { succeeded, results } = draft;
+  return { result: { kind: "txn", succeeded, results }, changed: draft.changes.length > 0 };
+}
+
+interface LeasedPut {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+  readonly leaseId: number;
+}
+
+/** Why these keys cannot be put with their leases, together; null when they can. */
+function leaseRefusal({ batch, limits }: Execution, puts: readonly LeasedPut[]): Refusal | null {
+  const added = new Map<number, { keys: number; bytes: number }>();
+  for (const { key, value, leaseId } of puts) {
+    const lease = batch.leases.get(leaseId);
+    if (lease === undefined) return { kind: "leaseNotFound", leaseId };
+    const sum = added.get(leaseId) ?? { keys: lease.keys, bytes: lease.bytes };
+    added.set(leaseId, sum);
+    const present = batch.present(key);
+    const isAttached = present?.leaseId === leaseId;
+    if (!isAttached) sum.keys++;
+    sum.bytes += isAttached ? value.length - present.value.length : leaseBytesOf(key, value.length);
+    if (sum.keys > limits.leaseKeysMax || sum.bytes > limits.leaseBytesMax) return { kind: "leaseFull", leaseId };
+  }
+  return null;
+}
+
+function holds(condition: Condition, present: ValueRecord | undefined): boolean {
+  switch (condition.kind) {
+    case "none":
+      return true;
+    case "absent":
+      return present === undefined;
+    case "present":
+      return present !== undefined;
+    case "modRevision":
+      return present?.modRevision === condition.revision;
+  }
+}
+
+function conditionFailed(present: ValueRecord | undefined): ExecutionOutcome {
+  return { result: { kind: "conditionFailed", modRevision: present?.modRevision ?? 0 }, changed: false };
+}

@@ -1,0 +1,76 @@
+/**
+ * @module
+ * The end of leases: by a client, or because their time is up. Their keys go with them.
+ */
+
+import type { DueLease, Operation } from "../command.ts";
+import { RecordFormatError } from "../rows/record.ts";
+import type { Steps } from "../rows/steps.ts";
+import { type Execution, isRest, type Staging, unchanged } from "./execution.ts";
+import { dueTimeOf, type LeaseRecord } from "./lease.ts";
+
+interface Ending {
+  readonly leaseId: number;
+  readonly lease: LeaseRecord;
+  readonly keys: readonly Uint8Array[];
+}
+
+export function* prepareLeaseEnd(
+  execution: Execution,
+  operation: Extract<Operation, { kind: "leaseRevoke" | "leaseExpire" }>,
+): Steps<Staging> {
+  const { leases } = execution.batch;
+  const { leaseId } = operation;
+  const lease = leases.get(leaseId);
+  if (lease === undefined) return unchanged({ kind: "leaseNotFound", leaseId });
+  if (operation.kind === "leaseExpire" && !isDue(execution, operation, lease))
+    return unchanged({ kind: "leaseEnded", deleted: 0 });
+  return stagingOf(execution, [{ leaseId, lease, keys: yield* leases.keysOf(leaseId, lease) }]);
+}
+
+/** Those that are due, one after the other, as far as one command may go. */
+export function* prepareLeaseEnds(execution: Execution, due: readonly DueLease[]): Steps<Staging> {
+  const { batch, limits, itemsPerStep } = execution;
+  const endings = new Map<number, Ending>();
+  let keys = 0;
+  let bytes = 0;
+  for (const [ordinal, each] of due.entries()) {
+    if (isRest(ordinal, itemsPerStep)) yield null;
+    const { leaseId } = each;
+    const lease = batch.leases.get(leaseId);
+    if (lease === undefined || endings.has(leaseId) || !isDue(execution, each, lease)) continue;
+    keys += lease.keys;
+    bytes += lease.bytes;
+    const isFull = keys > limits.expiredKeysMax || bytes > limits.expiredBytesMax;
+    if (isFull && endings.size > 0) break;
+    endings.set(leaseId, { leaseId, lease, keys: yield* batch.leases.keysOf(leaseId, lease) });
+  }
+  return stagingOf(execution, [...endings.values()]);
+}
+
+function isDue({ time, termStartTime }: Execution, { renewal }: DueLease, lease: LeaseRecord): boolean {
+  return lease.renewal === renewal && time >= dueTimeOf(lease, termStartTime);
+}
+
+function stagingOf(execution: Execution, endings: readonly Ending[]): Staging {
+  const keys = endings.reduce((sum, ending) => sum + ending.keys.length, 0);
+  return function* () {
+    execution.batch.expect(keys);
+    let deleted = 0;
+    for (const ending of endings) {
+      for (const key of ending.keys) {
+        if (isRest(deleted, execution.itemsPerStep)) yield null;
+        deleteKey(execution, ending.leaseId, key, deleted++);
+      }
+      execution.batch.leases.remove(ending.leaseId, ending.lease);
+    }
+    return { result: { kind: "leaseEnded", deleted }, changed: deleted > 0 };
+  };
+}
+
+function deleteKey({ batch, revision, time }: Execution, leaseId: number, key: Uint8Array, ordinal: number): void {
+  const record = batch.present(key);
+  if (record?.leaseId !== leaseId)
+    throw new RecordFormatError(`a key that is not of lease ${leaseId} is attached to it`);
+  batch.deleteWithLease(key, record.row, { revision, ordinal }, time);
+}

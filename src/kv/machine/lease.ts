@@ -1,0 +1,238 @@
+/**
+ * @module
+ * Leases: rows that end together, with the keys attached to them, when nobody keeps them alive.
+ *
+ * A lease's row: crc-32 of its key and of all that follows (4 bytes); version of the format (1); 1 when it is
+ * implicit, else 0 (1); time to live in ms (8); cluster time of its last renewal (8); how often it was renewed (8);
+ * keys attached (8); bytes of these keys and their records (8). Format 2, from level 5 on, adds the owner
+ * (`lease-owner.ts`). A lease without an owner has format 1.
+ *
+ * Time is the entries' stamps alone. A lease may end once its time to live has passed, both since it was renewed and since
+ * the present term began. A new leader cannot know how long the old one has kept clients waiting.
+ */
+
+import { allocate } from "../rows/arena.ts";
+import {
+  attachmentKey,
+  attachmentScan,
+  attachmentScanWithin,
+  dueKey,
+  keyName,
+  keyOfAttachment,
+  leaseKey,
+  putUint32,
+  putWhole,
+  uint32At,
+  wholeAt,
+} from "../rows/keys.ts";
+import { isBefore, overlaid, RowsMissingError } from "../rows/read-ahead.ts";
+import { type Crc32, RecordFormatError } from "../rows/record.ts";
+import type { Row, RowChange, Scan } from "../rows/row.ts";
+import { changesWithin, type StagedRows } from "../rows/staged-rows.ts";
+import type { Steps } from "../rows/steps.ts";
+import type { Lease } from "../state-view.ts";
+import type { KeyRange } from "../transaction.ts";
+
+export interface LeaseRecord {
+  readonly ttlMs: number;
+  /** Granted with a put, for its key alone: it goes with that key. */
+  readonly implicit: boolean;
+  /** Cluster time in ms. */
+  readonly renewedTime: number;
+  readonly renewal: number;
+  readonly keys: number;
+  readonly bytes: number;
+  /** In its stored form. Absent when the lease is not restricted to any prefixes. */
+  readonly owner?: Uint8Array | undefined;
+}
+
+const formatVersions = { plain: 1, owned: 2 } as const;
+const rowBytes = 46;
+const attached = new Uint8Array(0);
+
+export function encodeLease(rowKey: Uint8Array, lease: LeaseRecord, crc32: Crc32): Uint8Array {
+  const { owner } = lease;
+  const row = allocate(rowBytes + (owner?.length ?? 0));
+  row[4] = owner === undefined ? formatVersions.plain : formatVersions.owned;
+  row[5] = lease.implicit ? 1 : 0;
+  putWhole(row, 6, lease.ttlMs);
+  putWhole(row, 14, lease.renewedTime);
+  putWhole(row, 22, lease.renewal);
+  putWhole(row, 30, lease.keys);
+  putWhole(row, 38, lease.bytes);
+  if (owner !== undefined) row.set(owner, rowBytes);
+  putUint32(row, 0, crc32(row.subarray(4), crc32(rowKey)));
+  return row;
+}
+
+/** Throws `RecordFormatError` when the row does not verify. */
+export function decodeLease(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): LeaseRecord {
+  if (row.length < rowBytes || uint32At(row, 0) !== crc32(row.subarray(4), crc32(rowKey)))
+    throw new RecordFormatError("the checksum of a lease is wrong");
+  const isOwned = row.length > rowBytes;
+  if (row[4] !== (isOwned ? formatVersions.owned : formatVersions.plain))
+    throw new RecordFormatError(`a lease of format ${row[4] ?? 0}`);
+  const lease = {
+    implicit: row[5] === 1,
+    ttlMs: wholeAt(row, 6),
+    renewedTime: wholeAt(row, 14),
+    renewal: wholeAt(row, 22),
+    keys: wholeAt(row, 30),
+    bytes: wholeAt(row, 38),
+  };
+  return isOwned ? { ...lease, owner: row.subarray(rowBytes) } : lease;
+}
+
+/** Cluster time from which the lease may end, in a term that began at `termStartTime`. */
+export function dueTimeOf({ renewedTime, ttlMs }: LeaseRecord, termStartTime: number): number {
+  return Math.max(renewedTime, termStartTime) + ttlMs;
+}
+
+/** As readers are shown it. */
+export function leaseOf(leaseId: number, lease: LeaseRecord, termStartTime: number): Lease {
+  const { ttlMs, renewal, keys, implicit } = lease;
+  return { leaseId, ttlMs, dueTime: dueTimeOf(lease, termStartTime), renewal, keys, implicit };
+}
+
+/** The leases as the commands of a batch so far have left them. */
+export class LeaseTable {
+  readonly #rows: StagedRows;
+  readonly #crc32: Crc32;
+  /** Implicit leases that the present command has taken the last key from. */
+  readonly #emptied: number[] = [];
+  /** What the batch has attached to leases and detached from them, by the names of the rows. */
+  readonly #changed = new Map<number, Map<string, RowChange>>();
+  /** How many there are. */
+  count: number;
+  /** The earliest time at which a lease that the batch has granted or renewed can end. */
+  earliestDue: number = Number.POSITIVE_INFINITY;
+
+  constructor(rows: StagedRows, crc32: Crc32, count: number) {
+    this.#rows = rows;
+    this.#crc32 = crc32;
+    this.count = count;
+  }
+
+  get(leaseId: number): LeaseRecord | undefined {
+    const rowKey = leaseKey(leaseId);
+    const row = this.#rows.get(rowKey);
+    return row === undefined ? undefined : decodeLease(rowKey, row, this.#crc32);
+  }
+
+  grant(
+    leaseId: number,
+    { ttlMs, implicit, owner }: Pick<LeaseRecord, "ttlMs" | "implicit" | "owner">,
+    time: number,
+  ): void {
+    this.count++;
+    this.#set(leaseId, { ttlMs, implicit, owner, renewedTime: time, renewal: 0, keys: 0, bytes: 0 });
+    this.#setDue(leaseId, time + ttlMs);
+  }
+
+  renew(leaseId: number, lease: LeaseRecord, time: number): void {
+    this.#rows.set(dueKey(lease.renewedTime + lease.ttlMs, leaseId), null);
+    this.#set(leaseId, { ...lease, renewedTime: time, renewal: lease.renewal + 1 });
+    this.#setDue(leaseId, time + lease.ttlMs);
+  }
+
+  /** The lease must be there. */
+  attach(leaseId: number, key: Uint8Array, bytes: number): void {
+    const lease = this.#present(leaseId);
+    this.#change(leaseId, { key: attachmentKey(leaseId, key), value: attached });
+    this.#set(leaseId, { ...lease, keys: lease.keys + 1, bytes: lease.bytes + bytes });
+  }
+
+  /** A key of the lease was put again, and takes so many bytes more. */
+  resize(leaseId: number, bytes: number): void {
+    const lease = this.#present(leaseId);
+    this.#set(leaseId, { ...lease, bytes: lease.bytes + bytes });
+  }
+
+  detach(leaseId: number, key: Uint8Array, bytes: number): void {
+    const lease = this.#present(leaseId);
+    this.#change(leaseId, { key: attachmentKey(leaseId, key), value: null });
+    this.#set(leaseId, { ...lease, keys: lease.keys - 1, bytes: lease.bytes - bytes });
+    if (lease.implicit && lease.keys === 1) this.#emptied.push(leaseId);
+  }
+
+  /** The key goes with its lease, which this command removes. */
+  forget(leaseId: number, key: Uint8Array): void {
+    this.#rows.set(attachmentKey(leaseId, key), null);
+  }
+
+  /** After each command: an implicit lease whose key is gone goes too, unless the command has given it another. */
+  settle(): void {
+    for (let leaseId = this.#emptied.pop(); leaseId !== undefined; leaseId = this.#emptied.pop()) {
+      const lease = this.get(leaseId);
+      if (lease?.keys === 0) this.remove(leaseId, lease);
+    }
+  }
+
+  /** No key may be attached any more. */
+  remove(leaseId: number, lease: LeaseRecord): void {
+    this.count--;
+    this.#rows.set(leaseKey(leaseId), null);
+    this.#rows.set(dueKey(lease.renewedTime + lease.ttlMs, leaseId), null);
+  }
+
+  /** All keys of the lease, in order. Throws `RecordFormatError` when some are lost. */
+  *keysOf(leaseId: number, lease: LeaseRecord): Steps<Uint8Array[]> {
+    const keys = yield* whenRead(() =>
+      Array.from(this.#attachments(leaseId, attachmentScan(leaseId)), ({ key }) => keyOfAttachment(key)),
+    );
+    if (keys.length !== lease.keys)
+      throw new RecordFormatError(`lease ${leaseId} has ${lease.keys} keys, and ${keys.length} are attached to it`);
+    return keys;
+  }
+
+  /** Whether a key in one of the ranges is attached to the lease. Costs the same however many others are. */
+  *holdsKeyIn(leaseId: number, ranges: readonly KeyRange[]): Steps<boolean> {
+    for (const { from, to } of ranges) {
+      const scan = attachmentScanWithin(leaseId, from, to);
+      const isHeld = yield* whenRead(() => this.#attachments(leaseId, scan)[Symbol.iterator]().next().done !== true);
+      if (isHeld) return true;
+    }
+    return false;
+  }
+
+  /** Throws `RowsMissingError` where rows have not been read. */
+  #attachments(leaseId: number, scan: Scan): Iterable<Row> {
+    const rows = this.#rows.unchangedRows(scan);
+    const changes = this.#changed.get(leaseId);
+    return changes === undefined ? rows : overlaid(rows, changesWithin(scan, changes.values()), isBefore("asc"));
+  }
+
+  #change(leaseId: number, change: RowChange): void {
+    const changes = this.#changed.get(leaseId) ?? new Map<string, RowChange>();
+    this.#changed.set(leaseId, changes.set(keyName(change.key), change));
+    this.#rows.set(change.key, change.value);
+  }
+
+  #present(leaseId: number): LeaseRecord {
+    const lease = this.get(leaseId);
+    if (lease === undefined) throw new RecordFormatError(`a key is attached to lease ${leaseId}, which is not there`);
+    return lease;
+  }
+
+  #set(leaseId: number, lease: LeaseRecord): void {
+    const rowKey = leaseKey(leaseId);
+    this.#rows.set(rowKey, encodeLease(rowKey, lease, this.#crc32));
+  }
+
+  #setDue(leaseId: number, time: number): void {
+    this.#rows.set(dueKey(time, leaseId), attached);
+    this.earliestDue = Math.min(this.earliestDue, time);
+  }
+}
+
+/** Looks again each time that rows which were missing have been read. */
+function* whenRead<Found>(look: () => Found): Steps<Found> {
+  for (;;) {
+    try {
+      return look();
+    } catch (error) {
+      if (!(error instanceof RowsMissingError)) throw error;
+      yield error;
+    }
+  }
+}

@@ -1,0 +1,283 @@
+/**
+ * @module
+ * What a transaction finds and would change, against a state that it does not touch: the machine makes the changes
+ * afterwards, all or none; a reader takes the answers.
+ */
+
+import type { MachineLimits } from "../limits.ts";
+import type { Refusal, TransactionResult } from "../result.ts";
+import { compareBytes, keyName, keyOfCurrent } from "../rows/keys.ts";
+import { PackedRows } from "../rows/packed-rows.ts";
+import { isBefore, RowsMissingError } from "../rows/read-ahead.ts";
+import type { ValueRecord } from "../rows/record.ts";
+import type { Row } from "../rows/row.ts";
+import type { Steps } from "../rows/steps.ts";
+import type { KeyItem, KeyRecord } from "../state-view.ts";
+import {
+  type Compare,
+  isInRange,
+  type KeyRange,
+  type Order,
+  type Transaction,
+  type TransactionOperation,
+} from "../transaction.ts";
+
+export interface Keyed<Value> {
+  readonly key: Uint8Array;
+  readonly value: Value;
+}
+
+/** The state before the transaction. */
+export interface RecordSource {
+  present(key: Uint8Array): ValueRecord | undefined;
+  /** May throw `RowsMissingError`. */
+  records(range: KeyRange, order: Order): Iterable<Keyed<ValueRecord>>;
+}
+
+export type DraftedChange =
+  /** `ttlMs` above 0: the lease is to be granted. */
+  | { readonly kind: "put"; readonly key: Uint8Array; readonly record: KeyRecord; readonly ttlMs: number }
+  /** Keys and what they have, as rows. */
+  | { readonly kind: "delete"; readonly rows: Iterable<Row> };
+
+export interface Draft {
+  readonly kind: "draft";
+  readonly succeeded: boolean;
+  readonly results: readonly TransactionResult[];
+  /** In order, no key twice; none of them empty. */
+  readonly changes: readonly DraftedChange[];
+  /** How many keys they change. */
+  readonly changedKeys: number;
+}
+
+export interface DraftOptions {
+  readonly limits: MachineLimits;
+  /** The revision that its changes take. */
+  readonly revision: number;
+  /** Leases granted with its puts have ids from here on. */
+  readonly firstLeaseId: number;
+  /** Keys that are looked at between two rests. */
+  readonly itemsPerStep: number;
+}
+
+/** What a result counts beside its keys and values. */
+const itemOverheadBytes = 64;
+
+/** The transaction must not change a key twice (`changesKeyTwice`). */
+export function* draftTransaction(
+  transaction: Transaction,
+  source: RecordSource,
+  options: DraftOptions,
+): Steps<Draft | Refusal> {
+  const drafting = new Drafting(source, options);
+  const done = yield* drafting.run(transaction);
+  if (drafting.tooLarge !== null) return { kind: "tooLarge", what: drafting.tooLarge };
+  const { changes, changedKeys } = drafting;
+  return { kind: "draft", ...done, changes, changedKeys };
+}
+
+/** A record as listings and transactions answer it. */
+export function itemOf(key: Uint8Array, record: KeyRecord, values: boolean): KeyItem {
+  const { value, createRevision, modRevision, version, leaseId } = record;
+  return { key, value: values ? value : null, createRevision, modRevision, version, leaseId };
+}
+
+class Drafting {
+  readonly changes: DraftedChange[] = [];
+  changedKeys = 0;
+  /** Set once a bound is exceeded: nothing that comes after counts. */
+  tooLarge: "deletion" | "answer" | null = null;
+  readonly #source: RecordSource;
+  readonly #options: DraftOptions;
+  readonly #drafted = new Map<string, Keyed<KeyRecord | null>>();
+  /** Nothing in them is there any more. What is deleted is put nowhere else in the transaction, so the order does not matter. */
+  readonly #deletedRanges: KeyRange[] = [];
+  #nextLeaseId: number;
+  #resultBytes = 0;
+  #resultKeys = 0;
+  #deletedKeys = 0;
+  #deletedBytes = 0;
+
+  constructor(source: RecordSource, options: DraftOptions) {
+    this.#source = source;
+    this.#options = options;
+    this.#nextLeaseId = options.firstLeaseId;
+  }
+
+  *run({ compares, success, failure }: Transaction): Steps<{ succeeded: boolean; results: TransactionResult[] }> {
+    const succeeded = compares.every((compare) => holds(compare, this.#present(compare.key)));
+    const results: TransactionResult[] = [];
+    for (const operation of succeeded ? success : failure) {
+      results.push(yield* this.#execute(operation));
+      if (this.tooLarge !== null) break;
+    }
+    return { succeeded, results };
+  }
+
+  *#execute(operation: TransactionOperation): Steps<TransactionResult> {
+    switch (operation.kind) {
+      case "put":
+        return this.#put(operation);
+      case "get": {
+        const record = this.#present(operation.key);
+        return { kind: "get", item: record === undefined ? null : this.#item(operation.key, record, true) };
+      }
+      case "range":
+        return { kind: "range", items: yield* this.#range(operation) };
+      case "delete":
+        return { kind: "delete", deleted: this.#delete(operation.key) };
+      case "deleteRange":
+        return { kind: "delete", deleted: yield* this.#deleteRange(operation.range) };
+      case "txn":
+        return { kind: "txn", ...(yield* this.run(operation.transaction)) };
+    }
+  }
+
+  #put({ key, value, leaseId, ttlMs }: Extract<TransactionOperation, { kind: "put" }>): TransactionResult {
+    const { revision } = this.#options;
+    const old = this.#present(key);
+    const granted = ttlMs > 0 ? this.#nextLeaseId++ : 0;
+    const record: KeyRecord = {
+      value,
+      createRevision: old?.createRevision ?? revision,
+      modRevision: revision,
+      version: (old?.version ?? 0) + 1,
+      leaseId: granted === 0 ? leaseId : granted,
+    };
+    this.#drafted.set(keyName(key), { key, value: record });
+    this.changes.push({ kind: "put", key, record, ttlMs });
+    this.changedKeys++;
+    return { kind: "put", modRevision: revision, leaseId: granted };
+  }
+
+  *#range({ range, order, limit, values }: Extract<TransactionOperation, { kind: "range" }>): Steps<KeyItem[]> {
+    const { itemsPerStep } = this.#options;
+    const items: KeyItem[] = [];
+    const before = isBefore(order);
+    const drafted = [...this.#drafted.values()]
+      .filter(({ key }) => isInRange(key, range))
+      .sort((one, other) => (before(one.key, other.key) ? -1 : 1));
+    /** False when there may be no more. */
+    const take = ({ key, value }: Keyed<KeyRecord | null>): boolean => {
+      const hasRoom = (): boolean => items.length < limit && this.tooLarge === null;
+      if (value !== null && hasRoom()) items.push(this.#item(key, value, values));
+      return hasRoom();
+    };
+    let next = 0;
+    const records = (left: KeyRange): Iterable<Keyed<ValueRecord>> => this.#source.records(left, order);
+    yield* each({ itemsPerStep, range, order, records }, (found) => {
+      for (let change = drafted[next]; change !== undefined; change = drafted[next]) {
+        const isSame = compareBytes(change.key, found.key) === 0;
+        if (!isSame && !before(change.key, found.key)) break;
+        next++;
+        if (isSame) return take(change);
+        if (!take(change)) return false;
+      }
+      return this.#isDeleted(found.key) || take(found);
+    });
+    for (const change of drafted.slice(next)) take(change);
+    return items;
+  }
+
+  #item(key: Uint8Array, record: KeyRecord, values: boolean): KeyItem {
+    this.#resultBytes += itemOverheadBytes + key.length + (values ? record.value.length : 0);
+    this.#resultKeys++;
+    const { resultBytesMax, resultKeysMax } = this.#options.limits;
+    if (this.#resultBytes > resultBytesMax || this.#resultKeys > resultKeysMax) this.tooLarge = "answer";
+    return itemOf(key, record, values);
+  }
+
+  /** What a transaction deletes it puts nowhere else: the state before it says what is there. */
+  *#deleteRange(range: KeyRange): Steps<number> {
+    const { itemsPerStep } = this.#options;
+    const rows = new PackedRows();
+    const records = (left: KeyRange): Iterable<Keyed<ValueRecord>> => this.#source.records(left, "asc");
+    yield* each({ itemsPerStep, range, order: "asc", records }, ({ key, value: record }) => {
+      this.#countDeleted(key, record);
+      rows.add(key, record.row);
+      return this.tooLarge === null;
+    });
+    if (rows.length > 0) this.changes.push({ kind: "delete", rows });
+    this.#deletedRanges.push(range);
+    return rows.length;
+  }
+
+  #delete(key: Uint8Array): number {
+    const record = this.#source.present(key);
+    if (record === undefined) return 0;
+    this.#countDeleted(key, record);
+    this.#drafted.set(keyName(key), { key, value: null });
+    this.changes.push({ kind: "delete", rows: [{ key, value: record.row }] });
+    return 1;
+  }
+
+  #countDeleted(key: Uint8Array, record: KeyRecord): void {
+    const { deletedKeysMax, deletedBytesMax } = this.#options.limits;
+    this.#deletedKeys++;
+    this.changedKeys++;
+    this.#deletedBytes += key.length + record.value.length;
+    if (this.#deletedKeys > deletedKeysMax || this.#deletedBytes > deletedBytesMax) this.tooLarge = "deletion";
+  }
+
+  #present(key: Uint8Array): KeyRecord | undefined {
+    const drafted = this.#drafted.get(keyName(key));
+    if (drafted !== undefined) return drafted.value ?? undefined;
+    return this.#isDeleted(key) ? undefined : this.#source.present(key);
+  }
+
+  #isDeleted(key: Uint8Array): boolean {
+    return this.#deletedRanges.some((range) => isInRange(key, range));
+  }
+}
+
+interface Walk<Value> {
+  readonly itemsPerStep: number;
+  readonly range: KeyRange;
+  readonly order: Order;
+  readonly records: (range: KeyRange) => Iterable<Keyed<Value>>;
+}
+
+/** Takes the records one by one while `take` says so. When rows are missing, it goes on behind those that were there. */
+function* each<Value>(
+  { itemsPerStep, range, order, records }: Walk<Value>,
+  take: (found: Keyed<Value>) => boolean,
+): Steps<void> {
+  let left = range;
+  for (let taken = 0; ; ) {
+    try {
+      for (const found of records(left)) {
+        if (!take(found)) return;
+        if (++taken % itemsPerStep === 0) yield null;
+      }
+      return;
+    } catch (error) {
+      if (!(error instanceof RowsMissingError)) throw error;
+      const { scan, rest } = error;
+      if (rest === scan) yield error;
+      else if (order === "asc") left = { ...left, from: keyOfCurrent(rest.from) };
+      else left = { ...left, to: keyOfCurrent(rest.to) };
+    }
+  }
+}
+
+function holds(compare: Compare, record: KeyRecord | undefined): boolean {
+  if (compare.target === "value") {
+    if (record === undefined) return false;
+    return isOrdered(compareBytes(record.value, compare.operand), compare.operator);
+  }
+  return isOrdered((record?.[compare.target] ?? 0) - compare.operand, compare.operator);
+}
+
+/** `difference` is below, at or above 0 as what was found is to the operand. */
+function isOrdered(difference: number, operator: Compare["operator"]): boolean {
+  switch (operator) {
+    case "=":
+      return difference === 0;
+    case "!=":
+      return difference !== 0;
+    case "<":
+      return difference < 0;
+    case ">":
+      return difference > 0;
+  }
+}

@@ -1,0 +1,224 @@
+/**
+ * @module
+ * Write sessions: a client's writes are executed once, in memory that does not grow with their number (dissertation §6.3).
+ *
+ * The client numbers its writes, and says with each which answer is the oldest that it still awaits. Outcomes are kept from
+ * that number on. A lower one is refused: its outcome is forgotten, so it might be a repeat. For the same reason a write of
+ * an unknown session is refused. Sessions begin with a command of their own, so a forgotten one is never taken for new.
+ *
+ * A session is forgotten once it has been silent for `sessionAgeMin`. The queue has all sessions. Each new one looks at a
+ * few at its front: those that are silent go, the others go to its end. So when they go is the log's doing alone.
+ */
+
+import type { Idempotency, SessionPlace } from "../command.ts";
+import type { MachineLimits } from "../limits.ts";
+import { type Result, resultFromWire } from "../result.ts";
+import {
+  compareBytes,
+  keyName,
+  writeOutcomeKey,
+  writeSessionCountersKey,
+  writeSessionKey,
+  writeSessionQueueKey,
+} from "../rows/keys.ts";
+import { type Crc32, RecordFormatError } from "../rows/record.ts";
+import type { RowReader } from "../rows/row.ts";
+import type { StagedRows } from "../rows/staged-rows.ts";
+import {
+  decodeCounters,
+  decodeOutcome,
+  decodeQueued,
+  decodeWriteSession,
+  encodeCounters,
+  encodeOutcome,
+  encodeQueued,
+  encodeWriteSession,
+  sessionBytesOf,
+  type WriteSession,
+  type WriteSessionCounters,
+} from "../rows/write-session-row.ts";
+import { keptResult, type Memory, type Remembered, type ResultCodec } from "./idempotency.ts";
+
+/** Of the queue, with each new session; more only when there is no room otherwise. */
+const lookedAtPerCommand = 4;
+const lookedAtPerCommandMax = 16;
+
+/** A session that the batch has looked at. `session` is null when it is not there. */
+interface Staged {
+  readonly rowKey: Uint8Array;
+  session: WriteSession | null;
+  changed: boolean;
+}
+
+/** A write with a number in place of a key. */
+export type NumberedWrite = Idempotency & { readonly place: SessionPlace };
+
+export class WriteSessions implements Memory<NumberedWrite> {
+  readonly #rows: StagedRows;
+  readonly #crc32: Crc32;
+  readonly #codec: ResultCodec;
+  readonly #limits: MachineLimits;
+  readonly #staged = new Map<string, Staged>();
+  /** Null until they are needed: most batches have no such write. */
+  #counters: WriteSessionCounters | null = null;
+
+  constructor(
+    rows: StagedRows,
+    { crc32, codec, limits }: { readonly crc32: Crc32; readonly codec: ResultCodec; readonly limits: MachineLimits },
+  ) {
+    this.#rows = rows;
+    this.#crc32 = crc32;
+    this.#codec = codec;
+    this.#limits = limits;
+  }
+
+  open(sessionId: Uint8Array, time: number): Result {
+    const staged = this.#look(sessionId);
+    if (staged.session !== null) return { kind: "sessionOpened", sessionId };
+    this.#forgetSilent(time, lookedAtPerCommand);
+    const bytesMax = this.#limits.writeSessionsBytesMax / 2;
+    if (this.#count().bytes >= bytesMax) this.#forgetSilent(time, lookedAtPerCommandMax);
+    if (this.#count().bytes >= bytesMax) return { kind: "sessionsFull" };
+    const session = { awaited: 1, next: 1, missing: new Set<number>(), outcomeBytes: 0, time };
+    staged.session = session;
+    staged.changed = true;
+    this.#count().bytes += sessionBytesOf(session);
+    this.#queue(sessionId);
+    return { kind: "sessionOpened", sessionId };
+  }
+
+  /** Leaves no trace, unless the write is answered with what it gives. */
+  find({ key, requestHash, place }: NumberedWrite, time: number): Remembered | "mismatch" | "forgotten" | undefined {
+    const staged = this.#look(key);
+    const { session } = staged;
+    if (session === null || place.number < session.awaited) return "forgotten";
+    if (place.number >= session.next || session.missing.has(place.number)) return undefined;
+    const rowKey = writeOutcomeKey(key, place.number);
+    const outcome = decodeOutcome(rowKey, this.#outcome(rowKey), this.#crc32);
+    if (compareBytes(outcome.requestHash, requestHash) !== 0) return "mismatch";
+    const wire = this.#codec.decode(outcome.result);
+    if (!Array.isArray(wire)) throw new RecordFormatError("a write of a session without a result");
+    this.#move(key, staged, session, place.awaited, time);
+    return { result: resultFromWire(wire), revision: outcome.revision };
+  }
+
+  /** Makes room, also for this write's outcome. The last one may go beyond the bound. */
+  admit({ key, place }: NumberedWrite, time: number): boolean {
+    const staged = this.#look(key);
+    this.#move(key, staged, present(staged), place.awaited, time);
+    const { writeSessionsBytesMax } = this.#limits;
+    if (this.#count().bytes >= writeSessionsBytesMax) this.#forgetSilent(time, lookedAtPerCommandMax);
+    return this.#count().bytes < writeSessionsBytesMax;
+  }
+
+  remember({ key, requestHash, place }: NumberedWrite, { result, revision }: Remembered): void {
+    const { number } = place;
+    const session = present(this.#look(key));
+    const bytesBefore = sessionBytesOf(session);
+    for (; session.next <= number; session.next++) session.missing.add(session.next);
+    session.missing.delete(number);
+    const { sessionResultBytesMax, windowBytesMax, smallResultBytesMax } = this.#limits;
+    const bytesLeft = Math.max(smallResultBytesMax, windowBytesMax - session.outcomeBytes);
+    const bytesMax = Math.min(sessionResultBytesMax, bytesLeft);
+    const kept = keptResult(result, this.#codec, bytesMax);
+    const rowKey = writeOutcomeKey(key, number);
+    const row = encodeOutcome(rowKey, { requestHash, revision, result: kept }, this.#crc32);
+    this.#rows.set(rowKey, row);
+    const bytes = rowKey.length + row.length;
+    session.outcomeBytes += bytes;
+    this.#count().bytes += bytes + sessionBytesOf(session) - bytesBefore;
+  }
+
+  /** Gives the batch the rows of what has changed. Called once, at its end. Null when no session was of interest. */
+  settle(): WriteSessionCounters | null {
+    for (const { rowKey, session, changed } of this.#staged.values())
+      if (changed) this.#rows.set(rowKey, session && encodeWriteSession(rowKey, session, this.#crc32));
+    if (this.#counters === null) return null;
+    const rowKey = writeSessionCountersKey;
+    this.#rows.set(rowKey, encodeCounters(rowKey, this.#counters, this.#crc32));
+    return this.#counters;
+  }
+
+  /** The client awaits nothing below `awaited` any more. */
+  #move(sessionId: Uint8Array, staged: Staged, session: WriteSession, awaited: number, time: number): void {
+    staged.changed = true;
+    session.time = time;
+    if (awaited <= session.awaited) return;
+    const bytesBefore = sessionBytesOf(session) + session.outcomeBytes;
+    for (let number = session.awaited; number < Math.min(awaited, session.next); number++) {
+      if (session.missing.delete(number)) continue;
+      const rowKey = writeOutcomeKey(sessionId, number);
+      session.outcomeBytes -= rowKey.length + this.#outcome(rowKey).length;
+      this.#rows.set(rowKey, null);
+    }
+    session.awaited = awaited;
+    session.next = Math.max(session.next, awaited);
+    this.#count().bytes += sessionBytesOf(session) + session.outcomeBytes - bytesBefore;
+  }
+
+  #outcome(rowKey: Uint8Array): Uint8Array {
+    const row = this.#rows.get(rowKey);
+    if (row === undefined) throw new RecordFormatError("the outcome of a write in a session is not there");
+    return row;
+  }
+
+  /** Looks at so many sessions at the front of the queue, and at none twice. */
+  #forgetSilent(time: number, lookedAtMax: number): void {
+    const counters = this.#count();
+    const end = Math.min(counters.queueEnd, counters.queueFrom + lookedAtMax);
+    while (counters.queueFrom < end) {
+      const queueKey = writeSessionQueueKey(counters.queueFrom++);
+      const row = this.#rows.get(queueKey);
+      if (row === undefined) throw new RecordFormatError("the queue of write sessions has a gap");
+      this.#rows.set(queueKey, null);
+      const sessionId = decodeQueued(queueKey, row, this.#crc32);
+      const staged = this.#look(sessionId);
+      const session = present(staged);
+      if (session.time > time - this.#limits.sessionAgeMin) this.#queue(sessionId);
+      else this.#forget(sessionId, staged, session);
+    }
+  }
+
+  #queue(sessionId: Uint8Array): void {
+    const queueKey = writeSessionQueueKey(this.#count().queueEnd++);
+    this.#rows.set(queueKey, encodeQueued(queueKey, sessionId, this.#crc32));
+  }
+
+  #forget(sessionId: Uint8Array, staged: Staged, session: WriteSession): void {
+    for (let number = session.awaited; number < session.next; number++)
+      if (!session.missing.has(number)) this.#rows.set(writeOutcomeKey(sessionId, number), null);
+    this.#count().bytes -= sessionBytesOf(session) + session.outcomeBytes;
+    staged.session = null;
+    staged.changed = true;
+  }
+
+  #look(sessionId: Uint8Array): Staged {
+    const name = keyName(sessionId);
+    const known = this.#staged.get(name);
+    if (known !== undefined) return known;
+    const rowKey = writeSessionKey(sessionId);
+    const row = this.#rows.get(rowKey);
+    const session = row === undefined ? null : decodeWriteSession(rowKey, row, this.#crc32);
+    const staged: Staged = { rowKey, session, changed: false };
+    this.#staged.set(name, staged);
+    return staged;
+  }
+
+  #count(): WriteSessionCounters {
+    this.#counters ??= readCounters(this.#rows, this.#crc32);
+    return this.#counters;
+  }
+}
+
+/** How many sessions there are, and what they take. */
+export function readCounters(rows: RowReader, crc32: Crc32): WriteSessionCounters {
+  const row = rows.get(writeSessionCountersKey);
+  return row === undefined
+    ? { queueFrom: 1, queueEnd: 1, bytes: 0 }
+    : decodeCounters(writeSessionCountersKey, row, crc32);
+}
+
+function present({ session }: Staged): WriteSession {
+  if (session === null) throw new RecordFormatError("a write session that is in the queue or in use is not there");
+  return session;
+}

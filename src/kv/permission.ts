@@ -1,0 +1,208 @@
+/**
+ * @module
+ * The one judgement of who may do what: a decoded request and a token's rights in, a verdict out. Ingress asks it when a
+ * request comes and again when a read may be answered. The state machine asks it again when a write is applied.
+ *
+ * Nothing is thinned: what lies outside the rights in one part is refused as a whole. Whoever may write a key may know
+ * whether it exists and at which revision, since conditions tell. Its value is known only to those who may read it.
+ */
+
+import type { Operation } from "./command.ts";
+import { compareBytes } from "./rows/keys.ts";
+import {
+  type Compare,
+  isEmptyRange,
+  isInRange,
+  type KeyRange,
+  rangeOfPrefix,
+  successorOf,
+  type Transaction,
+  type TransactionOperation,
+} from "./transaction.ts";
+
+export interface Rights {
+  /** Prefixes of the keys that may be read; the empty one is every key. */
+  readonly read: readonly Uint8Array[];
+  readonly write: readonly Uint8Array[];
+  /** How the node and its cluster are. */
+  readonly observe: boolean;
+  /** Everything. */
+  readonly admin: boolean;
+}
+
+export type Asked =
+  | { readonly kind: "observe" }
+  | { readonly kind: "admin" }
+  /** Listed, watched, or read at any revision, values or not. */
+  | { readonly kind: "read"; readonly range: KeyRange }
+  /** The keys of a lease that is shown. */
+  | { readonly kind: "readKeys"; readonly keys: readonly Uint8Array[] }
+  | { readonly kind: "operation"; readonly operation: Operation };
+
+/** Whether all of it is allowed, but for the leases that an operation uses (`leasesUsed`). */
+export function isAllowed(asked: Asked, rights: Rights): boolean {
+  if (rights.admin) return true;
+  switch (asked.kind) {
+    case "observe":
+      return rights.observe;
+    case "admin":
+      return false;
+    case "read":
+      return covers(rights.read, asked.range);
+    case "readKeys":
+      return asked.keys.every((key) => isCovered(rights.read, key));
+    case "operation":
+      return mayOperate(asked.operation, rights);
+  }
+}
+
+/** One use of a lease by an operation. */
+export interface LeaseUse {
+  readonly leaseId: number;
+  /** The key that is attached; absent when the lease is kept alive or revoked. */
+  readonly key?: Uint8Array;
+}
+
+/**
+ * Leases whose keys decide as well: ending one deletes them, and keeping one alive keeps them. None of them may be `outside`
+ * what may be written.
+ */
+export function leasesUsed(operation: Operation): readonly LeaseUse[] {
+  switch (operation.kind) {
+    case "put":
+      return operation.leaseId === 0 ? [] : [operation];
+    case "txn":
+      return leasesIn(operation.transaction);
+    case "leaseKeepAlive":
+      return operation.leaseIds.map((leaseId) => ({ leaseId }));
+    case "leaseRevoke":
+      return [operation];
+    case "delete":
+    case "putAll":
+    case "deleteRange":
+    case "leaseGrant":
+    case "leaseExpire":
+    case "leasesExpire":
+    case "sessionOpen":
+    case "setting":
+    case "compact":
+      return [];
+  }
+}
+
+function leasesIn({ success, failure }: Transaction): readonly LeaseUse[] {
+  return [...success, ...failure].flatMap(leasesOfPart);
+}
+
+function leasesOfPart(operation: TransactionOperation): readonly LeaseUse[] {
+  switch (operation.kind) {
+    case "put":
+      return operation.leaseId === 0 ? [] : [operation];
+    case "txn":
+      return leasesIn(operation.transaction);
+    case "get":
+    case "range":
+    case "delete":
+    case "deleteRange":
+      return [];
+  }
+}
+
+function mayOperate(operation: Operation, rights: Rights): boolean {
+  const { write } = rights;
+  switch (operation.kind) {
+    case "put":
+    case "delete":
+      return isCovered(write, operation.key);
+    case "putAll":
+      return operation.pairs.every(({ key }) => isCovered(write, key));
+    case "deleteRange":
+      return covers(write, operation.range);
+    case "txn":
+      return mayTransact(operation.transaction, rights);
+    case "leaseGrant":
+    case "leaseKeepAlive":
+    case "leaseRevoke":
+    case "sessionOpen":
+      return write.length > 0;
+    case "leaseExpire":
+    case "leasesExpire":
+    case "setting":
+    case "compact":
+      return false;
+  }
+}
+
+/** Every part of both branches, taken or not. */
+function mayTransact({ compares, success, failure }: Transaction, rights: Rights): boolean {
+  return (
+    compares.every((compare) => mayCompare(compare, rights)) &&
+    [...success, ...failure].every((operation) => mayDo(operation, rights))
+  );
+}
+
+function mayCompare({ key, target }: Compare, { read, write }: Rights): boolean {
+  return isCovered(read, key) || (target !== "value" && isCovered(write, key));
+}
+
+function mayDo(operation: TransactionOperation, rights: Rights): boolean {
+  switch (operation.kind) {
+    case "put":
+    case "delete":
+      return isCovered(rights.write, operation.key);
+    case "deleteRange":
+      return covers(rights.write, operation.range);
+    case "get":
+      return isCovered(rights.read, operation.key);
+    case "range":
+      return covers(rights.read, operation.range) || tellsAsConditions(operation, rights);
+    case "txn":
+      return mayTransact(operation.transaction, rights);
+  }
+}
+
+/** One key without its value: what stands there is told to whoever may write it (`If-Match` with several tags asks so). */
+function tellsAsConditions(
+  { range, values }: Extract<TransactionOperation, { kind: "range" }>,
+  { write }: Rights,
+): boolean {
+  const { from, to } = rangeOfKey(range.from);
+  return !values && range.to !== null && to !== null && compareBytes(range.to, to) === 0 && isCovered(write, from);
+}
+
+/** The range of one key. */
+export function rangeOfKey(key: Uint8Array): KeyRange {
+  return { from: key, to: successorOf(key) };
+}
+
+/** Where the keys are that have none of the prefixes, in order. */
+export function outside(prefixes: readonly Uint8Array[]): readonly KeyRange[] {
+  const ranges = prefixes.map(rangeOfPrefix).sort((one, other) => compareBytes(one.from, other.from));
+  const gaps: KeyRange[] = [];
+  let from: Uint8Array = new Uint8Array(0);
+  for (const range of ranges) {
+    if (compareBytes(from, range.from) < 0) gaps.push({ from, to: range.from });
+    if (range.to === null) return gaps;
+    if (compareBytes(from, range.to) < 0) from = range.to;
+  }
+  return [...gaps, { from, to: null }];
+}
+
+function isCovered(prefixes: readonly Uint8Array[], key: Uint8Array): boolean {
+  return prefixes.some((prefix) => isInRange(key, rangeOfPrefix(prefix)));
+}
+
+/** Whether every key that can be in the range has one of the prefixes. A range without keys asks for nothing that anybody has. */
+function covers(prefixes: readonly Uint8Array[], range: KeyRange): boolean {
+  if (isEmptyRange(range)) return prefixes.length > 0;
+  const ranges = prefixes.map(rangeOfPrefix);
+  let from = range.from;
+  for (;;) {
+    const at = from;
+    const around = ranges.find((each) => isInRange(at, each));
+    if (around === undefined) return false;
+    const { to } = around;
+    if (to === null || (range.to !== null && compareBytes(range.to, to) <= 0)) return true;
+    from = to;
+  }
+}

@@ -1,0 +1,128 @@
+/**
+ * @module
+ * The record of a key as its current row holds it, with a checksum over key and record.
+ *
+ * | bytes | |
+ * |---|---|
+ * | 0–3 | crc-32 of the key, then of all that follows |
+ * | 4 | version of the format |
+ * | 5 | 1: a value; 2: the key was deleted (kept while the history can still ask for what it was) |
+ * | 6–13 | createRevision; 0 when deleted |
+ * | 14–21 | modRevision: of the put, or of the deletion |
+ * | 22–29 | version: puts since it was created; 0 when deleted |
+ * | 30–37 | leaseId; 0: none |
+ * | 38– | the value |
+ */
+
+import type { KeyRecord } from "../state-view.ts";
+import { allocate } from "./arena.ts";
+import { putUint32, putWhole, uint32At, wholeAt } from "./keys.ts";
+
+/** CRC-32 of `bytes`, continued from that of what came before. Node's is `zlib.crc32`. */
+export type Crc32 = (bytes: Uint8Array, before?: number) => number;
+
+/** A key that is there. `hash` is its checksum: what the state's hash sums. */
+export interface ValueRecord extends KeyRecord {
+  readonly kind: "value";
+  readonly hash: number;
+  /** As it is stored. */
+  readonly row: Uint8Array;
+}
+
+/** A key that is not there any more. */
+export interface DeletedRecord {
+  readonly kind: "deleted";
+  readonly modRevision: number;
+}
+
+export type CurrentRecord = ValueRecord | DeletedRecord;
+
+export interface EncodedRecord {
+  readonly row: Uint8Array;
+  readonly hash: number;
+}
+
+/** Thrown for a row that is not what was written: it must never be answered. */
+export class RecordFormatError extends Error {
+  constructor(what: string) {
+    super(`damaged row: ${what}`);
+    this.name = "RecordFormatError";
+  }
+}
+
+const formatVersion = 1;
+const kinds = { value: 1, deleted: 2 } as const;
+const headerBytes = 38;
+const nothing = new Uint8Array(0);
+
+export function encodeValue(key: Uint8Array, record: KeyRecord, crc32: Crc32): EncodedRecord {
+  const row = allocate(headerBytes + record.value.length);
+  row[4] = formatVersion;
+  row[5] = kinds.value;
+  putWhole(row, 6, record.createRevision);
+  putWhole(row, 14, record.modRevision);
+  putWhole(row, 22, record.version);
+  putWhole(row, 30, record.leaseId);
+  row.set(record.value, headerBytes);
+  return sealed(key, row, crc32);
+}
+
+export function encodeDeleted(key: Uint8Array, modRevision: number, crc32: Crc32): EncodedRecord {
+  const row = allocate(headerBytes);
+  row[4] = formatVersion;
+  row[5] = kinds.deleted;
+  putWhole(row, 14, modRevision);
+  return sealed(key, row, crc32);
+}
+
+/** Verifies the row against its key and itself. The value is a view of it. Throws `RecordFormatError`. */
+export function decodeRecord(key: Uint8Array, row: Uint8Array, crc32: Crc32): CurrentRecord {
+  if (row.length < headerBytes) throw new RecordFormatError(`a record of ${row.length} bytes`);
+  if (hashOfRow(row) !== crc32(row.subarray(4), crc32(key)))
+    throw new RecordFormatError("the checksum of a record is wrong");
+  if (row[4] !== formatVersion) throw new RecordFormatError(`a record of format ${row[4] ?? 0}`);
+  if (row[5] !== kinds.value && !isDeletedRow(row)) throw new RecordFormatError(`a record of kind ${row[5] ?? 0}`);
+  return recordOfRow(row);
+}
+
+/** Of a row that this process encoded, or that was verified. The value is a view of it. */
+export function recordOfRow(row: Uint8Array): CurrentRecord {
+  const modRevision = modRevisionOfRow(row);
+  if (isDeletedRow(row)) return { kind: "deleted", modRevision };
+  return {
+    kind: "value",
+    hash: hashOfRow(row),
+    createRevision: wholeAt(row, 6),
+    modRevision,
+    version: wholeAt(row, 22),
+    leaseId: wholeAt(row, 30),
+    value: row.length === headerBytes ? nothing : row.subarray(headerBytes),
+    row,
+  };
+}
+
+/** Of a row that this process encoded, or that was verified. */
+export function isDeletedRow(row: Uint8Array): boolean {
+  return row[5] === kinds.deleted;
+}
+
+/** Of a row that this process encoded, or that was verified. */
+export function modRevisionOfRow(row: Uint8Array): number {
+  return wholeAt(row, 14);
+}
+
+/** The checksum in a row that this process encoded, or that was verified. */
+export function hashOfRow(row: Uint8Array): number {
+  return uint32At(row, 0);
+}
+
+/** Of a row that this process encoded, or that was verified. */
+export function leaseIdOfRow(row: Uint8Array): number {
+  return wholeAt(row, 30);
+}
+
+function sealed(key: Uint8Array, row: Uint8Array, crc32: Crc32): EncodedRecord {
+  const hash = crc32(row.subarray(4), crc32(key));
+  putUint32(row, 0, hash);
+  return { row, hash };
+}

@@ -1,0 +1,124 @@
+/**
+ * @module
+ * The settings of a cache group: as `PUT /cache/<group>` takes them, as the cluster stores them, and as they are shown.
+ */
+
+import { originUrl } from "../../base/cache/origin-url.ts";
+import { isError } from "../../base/errors/caught.ts";
+import { parseDurationMs } from "../parse/duration.ts";
+import { bad, Fields } from "../parse/fields.ts";
+import { textOrBase64 } from "../parse/item-json.ts";
+import { parseJsonObject } from "../parse/json-text.ts";
+
+export type GroupSource =
+  | { readonly kind: "store"; readonly prefix: Uint8Array }
+  /** As `originUrl` gives it. */
+  | { readonly kind: "origin"; readonly url: string };
+
+/** Spans of time are as they were written: `30s`. */
+export interface GroupSettings {
+  readonly bytesMax: number;
+  readonly ttl?: string;
+  readonly staleWhileRevalidate?: string;
+  readonly timeout?: string;
+  /** Absent when off, like `passContentType`: a group without both is stored as level 4 has it. */
+  readonly followCacheControl?: true;
+  readonly passContentType?: true;
+  readonly source: GroupSource;
+}
+
+export const groupDefaults: { readonly bytesMax: number; readonly timeout: string } = {
+  bytesMax: 64 * 1024 * 1024,
+  timeout: "5s",
+};
+
+const names: readonly string[] = [
+  "bytesMax",
+  "ttl",
+  "staleWhileRevalidate",
+  "timeout",
+  "followCacheControl",
+  "passContentType",
+  "source",
+];
+const spanMsMax = 365 * 86_400_000;
+const timeoutMsMax = 60_000;
+
+/** Throws BAD_REQUEST. */
+export function parseGroup(body: Uint8Array): GroupSettings {
+  return settingsOf(parseJsonObject(body));
+}
+
+/** What the cluster has stored; undefined when this release cannot read it. What it does not know is passed over. */
+export function readGroup(document: Uint8Array): GroupSettings | undefined {
+  try {
+    const known = Object.entries(parseJsonObject(document)).filter(([name]) => names.includes(name));
+    return settingsOf(Object.fromEntries(known));
+  } catch (error) {
+    if (!isError(error)) throw error;
+    return undefined;
+  }
+}
+
+/** The body of a PUT that would make the same group: it is stored, and shown. */
+export function groupObject({ source, ...settings }: GroupSettings): object {
+  const shown =
+    source.kind === "store" ? { store: textOrBase64("prefix", source.prefix) } : { origin: { url: source.url } };
+  return { ...settings, source: shown };
+}
+
+/** Milliseconds of a span that was checked; `otherwise` where there is none. */
+export function spanMs(span: string | undefined, otherwise: number): number {
+  return span === undefined ? otherwise : (parseDurationMs(span) ?? otherwise);
+}
+
+function settingsOf(value: object): GroupSettings {
+  const fields = Fields.of(value, "the group", names);
+  const source = sourceOf(fields.get("source"));
+  const bytesMax = fields.whole("bytesMax") ?? groupDefaults.bytesMax;
+  if (bytesMax === 0) throw bad("bytesMax of the group takes a whole number from 1");
+  const ttl = spanIn(fields, "ttl", spanMsMax);
+  const staleWhileRevalidate = spanIn(fields, "staleWhileRevalidate", spanMsMax);
+  const timeout = spanIn(fields, "timeout", timeoutMsMax);
+  const followCacheControl = isOn(fields, "followCacheControl");
+  if (staleWhileRevalidate !== undefined && ttl === undefined && !followCacheControl)
+    throw bad("staleWhileRevalidate of the group needs a ttl: without one, no value is ever past its time");
+  return {
+    bytesMax,
+    ...(ttl === undefined ? {} : { ttl }),
+    ...(staleWhileRevalidate === undefined ? {} : { staleWhileRevalidate }),
+    ...(timeout === undefined ? {} : { timeout }),
+    ...(followCacheControl ? { followCacheControl } : {}),
+    ...(isOn(fields, "passContentType") ? { passContentType: true } : {}),
+    source,
+  };
+}
+
+function isOn(fields: Fields, name: string): boolean {
+  const value = fields.get(name) ?? false;
+  if (typeof value === "boolean") return value;
+  throw bad(`${name} of the group takes true or false`);
+}
+
+function spanIn(fields: Fields, name: string, msMax: number): string | undefined {
+  const text = fields.text(name);
+  if (text === undefined) return undefined;
+  const ms = parseDurationMs(text) ?? 0;
+  if (ms >= 1 && ms <= msMax) return text;
+  throw bad(`${name} of the group takes a duration from 1ms to ${msMax === spanMsMax ? "365d" : "60s"}, such as 30s`);
+}
+
+function sourceOf(value: unknown): GroupSource {
+  if (value === undefined) throw bad('the group has no source, as {"store":{"prefix":"p/"}}');
+  const source = Fields.of(value, "source", ["store", "origin"]);
+  if (source.only(["store", "origin"]) === "store") {
+    const prefix = Fields.of(source.get("store"), "store", ["prefix", "prefixBase64"]).bytes("prefix");
+    if (prefix === undefined) throw bad("store has no prefix; an empty one means all keys");
+    return { kind: "store", prefix };
+  }
+  const url = originUrl(Fields.of(source.get("origin"), "origin", ["url"]).text("url") ?? "");
+  if (url !== null) return { kind: "origin", url };
+  throw bad(
+    "url of origin takes a folder of an HTTP server that ends in /, as http://host/path/, without user and query",
+  );
+}

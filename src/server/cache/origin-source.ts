@@ -1,0 +1,128 @@
+/**
+ * @module
+ * Values of an HTTP server: `GET <url><key>`.
+ */
+
+import { promisify } from "node:util";
+import { gunzip } from "node:zlib";
+import { freshnessOf } from "../../base/cache/http-freshness.ts";
+import { isAllowedOrigin } from "../../base/cache/origin-url.ts";
+import type { Loaded } from "../../base/cache/read-through.ts";
+import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { contentCodings } from "../http/exchange/content-coding.ts";
+import { shown } from "../parse/fields.ts";
+import { CallError, type CallFailure, type HttpAnswer, type HttpCaller } from "./http-call.ts";
+import { escapedKey, hasDotSegment } from "./key.ts";
+import { type Content, loadedOf, type Source, sourceFailed, sourceTooSlow } from "./source.ts";
+
+export interface OriginOptions {
+  /** As `originUrl` gives it. */
+  readonly url: string;
+  /** What this node may ask, in the same form. */
+  readonly allowed: readonly string[];
+  readonly timeoutMs: number;
+  readonly valueBytesMax: number;
+  readonly followCacheControl: boolean;
+  readonly passContentType: boolean;
+  /** With `followCacheControl`, the lifetime of a response that states none. */
+  readonly defaultLifetimeMs: number | undefined;
+}
+
+/** Where the origin is remains between the operator and the node. */
+const failures: Readonly<Record<CallFailure, string>> = {
+  refused: "the origin cannot be reached",
+  silent: "the origin does not answer",
+  tooLarge: "the origin's answer is larger than a value may be",
+  certificate: "the origin's TLS certificate was rejected",
+  broken: "the connection to the origin failed",
+};
+
+const unknownAuthority = /^(?:UNABLE_TO_|SELF_SIGNED_|DEPTH_ZERO_)/;
+/** Asks for no compression, which would cost this thread time. Some origins send gzip regardless. */
+const requestHeaders = { accept: "*/*", "accept-encoding": "identity", "user-agent": "balsa" };
+/** A type that is short, and safe to send in a header. */
+const mediaType = /^(?=.{3,256}$)[\w!#$&^.+-]+\/[\w!#$&^.+-]+[\t -~]*$/;
+
+export class OriginSource implements Source {
+  readonly #options: OriginOptions;
+  readonly #caller: HttpCaller;
+  readonly #url: URL;
+
+  constructor(options: OriginOptions, caller: HttpCaller) {
+    this.#options = options;
+    this.#caller = caller;
+    this.#url = new URL(options.url);
+  }
+
+  async load(key: string): Promise<Loaded<Content>> {
+    const { url, allowed, valueBytesMax, followCacheControl, passContentType, defaultLifetimeMs } = this.#options;
+    if (!isAllowedOrigin(url, allowed)) throw originForbidden(url);
+    if (hasDotSegment(key)) return loadedOf(null);
+    const sentAtMs = performance.now();
+    const response = await this.#ask(key);
+    const { status, headers } = response;
+    const isMissing = status === 404 || status === 410;
+    if (status !== 200 && !isMissing) throw sourceFailed(`the origin answered ${status}`);
+    const bytes = isMissing ? null : await decodedBody(response, valueBytesMax);
+    const type = headers["content-type"] ?? "";
+    const metadata = passContentType && mediaType.test(type) ? { contentType: type } : {};
+    if (!followCacheControl) return loadedOf(bytes, metadata);
+    const nowMs = performance.now();
+    const { ageMs, freshMs, staleMs, isPrivate } = freshnessOf(
+      { headers, receivedAtMs: Date.now(), delayMs: nowMs - sentAtMs },
+      // The group has a short limit of its own for missing keys.
+      isMissing ? Number.POSITIVE_INFINITY : defaultLifetimeMs,
+    );
+    const loaded = loadedOf(bytes, { ...metadata, createdAtMs: nowMs - ageMs, isPrivate });
+    return { ...loaded, keepMs: freshMs, staleMs, isSingleUse: freshMs === 0 };
+  }
+
+  async #ask(key: string): Promise<HttpAnswer> {
+    const { timeoutMs, valueBytesMax } = this.#options;
+    const { protocol, hostname, port, pathname } = this.#url;
+    const isSecure = protocol === "https:";
+    try {
+      return await this.#caller.call({
+        protocol: isSecure ? "https:" : "http:",
+        hostname: hostname.replace(/^\[(.*)\]$/, "$1"),
+        port: Number(port === "" ? (isSecure ? 443 : 80) : port),
+        method: "GET",
+        path: pathname + escapedKey(key),
+        headers: requestHeaders,
+        timeoutMs,
+        // gzip makes incompressible bytes slightly larger.
+        bodyBytesMax: valueBytesMax + Math.ceil(valueBytesMax / 100) + 1024,
+      });
+    } catch (error) {
+      if (!(error instanceof CallError)) throw error;
+      throw error.why === "silent" ? sourceTooSlow(timeoutMs) : sourceFailed(failureDetail(error));
+    }
+  }
+}
+
+function failureDetail({ why, code }: CallError): string {
+  if (code === undefined || why === "refused") return failures[why];
+  const advice = unknownAuthority.test(code) ? "; to trust its CA, start the nodes with NODE_EXTRA_CA_CERTS" : "";
+  return `${failures[why]} (${code})${advice}`;
+}
+
+/** Throws SOURCE_FAILED. Decompression stops at `bytesMax`. */
+async function decodedBody({ headers, body }: HttpAnswer, bytesMax: number): Promise<Uint8Array> {
+  const coding = contentCodings(headers["content-encoding"]).join(", ");
+  if (coding === "") {
+    if (body.length > bytesMax) throw sourceFailed(failures.tooLarge);
+    return body;
+  }
+  if (coding !== "gzip" && coding !== "x-gzip")
+    throw sourceFailed(`the origin's response has the encoding ${shown(coding)}, and only gzip is decoded`);
+  try {
+    // The copy keeps zlib's larger buffer out of the cache.
+    return new Uint8Array(await promisify(gunzip)(body, { maxOutputLength: bytesMax }));
+  } catch (error) {
+    throw sourceFailed(error instanceof RangeError ? failures.tooLarge : "the origin's response is not valid gzip");
+  }
+}
+
+export function originForbidden(url: string): BalsaError {
+  return new BalsaError("FORBIDDEN", `this node may not ask ${url}; --cache-origin can allow it`);
+}

@@ -1,0 +1,63 @@
+/**
+ * @module
+ * Asks the program's thread for values, and finds who waits for each answer.
+ */
+
+import type { IngressToMain, MainToIngress } from "../../actors/protocol/main-ingress.ts";
+import type { Edge } from "../../actors/runtime/channel.ts";
+import { within } from "../../base/cache/loads.ts";
+import { unreachable } from "../../base/errors/assert.ts";
+
+type EdgeToMain = Pick<Edge<MainToIngress, IngressToMain>, "send" | "onMessages" | "close">;
+
+interface Waiting {
+  resolve(value: Uint8Array | null): void;
+  reject(cause: Error): void;
+}
+
+export class ProgramLoads {
+  readonly #edge: EdgeToMain;
+  readonly #waiting = new Map<number, Waiting>();
+  #lastLoadId = 0;
+
+  constructor(edge: EdgeToMain) {
+    this.#edge = edge;
+    edge.onMessages((messages) => {
+      for (const message of messages) this.#onMessage(message);
+    });
+  }
+
+  /** Loads that the program has not answered, and whose time is not over. */
+  get size(): number {
+    return this.#waiting.size;
+  }
+
+  /** Null when there is no such key. Rejects when the function failed, and with TIMEOUT when it is late. */
+  load(group: string, key: string, timeoutMs: number): Promise<Uint8Array | null> {
+    const loadId = ++this.#lastLoadId;
+    const loading = new Promise<Uint8Array | null>((resolve, reject) => {
+      this.#waiting.set(loadId, { resolve, reject });
+      this.#edge.send([{ kind: "loadValue", loadId, group, key }]);
+    });
+    // The function may never end.
+    return within(loading, timeoutMs).finally(() => this.#waiting.delete(loadId));
+  }
+
+  close(): void {
+    this.#edge.close();
+    for (const waiting of this.#waiting.values()) waiting.reject(new Error("this node is shutting down"));
+  }
+
+  #onMessage(message: MainToIngress): void {
+    const waiting = this.#waiting.get(message.loadId);
+    switch (message.kind) {
+      case "valueLoaded":
+        // A copy: a view would keep its whole frame.
+        return waiting?.resolve(message.value && new Uint8Array(message.value));
+      case "valueFailed":
+        return waiting?.reject(new Error("the function failed"));
+      default:
+        unreachable(message);
+    }
+  }
+}

@@ -1,0 +1,68 @@
+/**
+ * @module
+ * The bounds and options of the actor's parts, as the node's configuration has them.
+ */
+
+import { ingressDefaults } from "../actors/ingress/limits.ts";
+import type { IngressLimits } from "../actors/ingress/parts.ts";
+import type { IngressConfig } from "../actors/protocol/config.ts";
+import type { PortTls } from "../base/tls/mode.ts";
+import { type HttpOptions, httpDefaults } from "./http/exchange/options.ts";
+
+export function limitsOf(config: IngressConfig): IngressLimits {
+  return {
+    ...ingressDefaults,
+    pendingBytesMax: Math.max(ingressDefaults.pendingBytesMax, bodiesBytesMin(config)),
+    nodeId: config.identity.nodeId,
+    origin: config.origin,
+    pendingRequestsMax: config.pendingRequestsMax,
+    proposalsInFlightMax: config.proposalsInFlightMax,
+    leaseReads: config.leaseReads,
+    peersAwaited: config.peersAwaited,
+  };
+}
+
+export function httpOptionsOf(config: IngressConfig): HttpOptions {
+  return {
+    ...httpDefaults,
+    clusterId: config.identity.clusterId,
+    nodeId: config.identity.nodeId,
+    cacheOrigins: config.cacheOrigins,
+    programCaches: config.programCaches,
+    cacheConnectionsMax: config.cacheConnectionsMax,
+    bodiesBytesMax: Math.max(httpDefaults.bodiesBytesMax, bodiesBytesMin(config)),
+    keyBytesMax: config.keyBytesMax,
+    valueBytesMax: config.valueBytesMax,
+    bodyBytesMax: config.bodyBytesMax,
+    headerBytesMax: config.headerBytesMax,
+    connectionsMax: config.connectionsMax,
+    refusedConnectionsMax: config.refusedConnectionsMax,
+    watchesMax: config.watchesMax,
+    stateAgeMsMax: config.stateAgeMsMax,
+    defaultTimeoutMs: config.defaultTimeoutMs,
+    slowRequestMs: config.slowRequestMs,
+    tls: config.httpTls,
+    peerAuthorities: authoritiesOf(config.peerTls),
+    allowedHosts: [...config.allowedHosts, hostOf(config.addresses.httpAdvertise)],
+    corsOrigins: config.corsOrigins,
+    tokens: config.tokens,
+    localTokenHash: config.localTokenHash,
+    nodeToken: config.nodeToken,
+    nodeTokenFile: config.nodeTokenFile,
+    hasProgram: config.hasProgram,
+  };
+}
+
+/** Room for more than one of the largest, lest somebody who sends slowly shuts them out. */
+function bodiesBytesMin({ bodyBytesMax }: IngressConfig): number {
+  return 2 * bodyBytesMax;
+}
+
+/** PEM; empty without TLS. */
+export function authoritiesOf(tls: PortTls): string {
+  return tls.mode === "off" ? "" : (tls.credentials.ca ?? "");
+}
+
+export function hostOf(address: string): string {
+  return address.slice(0, address.lastIndexOf(":"));
+}

@@ -1,0 +1,59 @@
+/**
+ * @module
+ * The body of `POST /token`.
+ */
+
+import type { Rights } from "../../../kv/permission.ts";
+import { bad, checkedKey, encodeText, Fields } from "../../parse/fields.ts";
+import { parseJsonObject } from "../../parse/json-text.ts";
+import { withoutSecrets } from "../../service/auth/secret.ts";
+
+export interface TokenAsk {
+  readonly name: string;
+  /** Undefined: the token has no end. */
+  readonly ttlMs: number | undefined;
+  readonly rights: Rights;
+}
+
+/** Of both kinds; so many fit into the document of a token. */
+const prefixesMax = 64;
+const prefixBytesMax = 8 * 1024;
+const nameForm = /^[^\p{C}]{1,128}$/u;
+
+/** Text that a line of a log can show. */
+export function isTokenName(name: string): boolean {
+  return nameForm.test(name);
+}
+
+/** Throws BAD_REQUEST. */
+export function parseToken(body: Uint8Array, keyBytesMax: number): TokenAsk {
+  const allowed = ["name", "read", "write", "observe", "admin", "ttl"];
+  const fields = Fields.of(parseJsonObject(body), "the body", allowed);
+  const name = fields.text("name");
+  if (name === undefined) throw bad("the body has no name");
+  if (!isTokenName(name)) throw bad("a token's name has 1 to 128 characters, all of them visible");
+  if (withoutSecrets(name) !== name) throw bad("the name is a token's secret: give the new token a name of its own");
+  const [read, write] = [prefixesIn(fields, "read", keyBytesMax), prefixesIn(fields, "write", keyBytesMax)];
+  const bytes = [...read, ...write].reduce((sum, prefix) => sum + prefix.length, 0);
+  if (read.length + write.length > prefixesMax || bytes > prefixBytesMax)
+    throw bad(`a token has at most ${prefixesMax} prefixes, and ${prefixBytesMax} bytes of them`);
+  const rights = { read, write, observe: flagIn(fields, "observe"), admin: flagIn(fields, "admin") };
+  return { name, ttlMs: fields.ttl("ttl"), rights };
+}
+
+/** As texts, or as `{"prefixBase64"}`. */
+function prefixesIn(fields: Fields, name: string, keyBytesMax: number): readonly Uint8Array[] {
+  return fields.list(name).map((each) => {
+    const what = `a prefix in ${name}`;
+    if (typeof each === "string") return checkedKey(encodeText(each, what), keyBytesMax);
+    const prefix = Fields.of(each, what, ["prefixBase64"]).bytes("prefix");
+    if (prefix === undefined) throw bad(`${what} is neither a string nor {"prefixBase64"}`);
+    return checkedKey(prefix, keyBytesMax);
+  });
+}
+
+function flagIn(fields: Fields, name: string): boolean {
+  const value = fields.get(name) ?? false;
+  if (typeof value === "boolean") return value;
+  throw bad(`${name} of the body is neither true nor false`);
+}

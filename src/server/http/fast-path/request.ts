@@ -1,0 +1,79 @@
+/**
+ * @module
+ * Reads requests of one shape: whole, for a key or a cached one, and spelled as most clients spell them.
+ *
+ * This judges nothing: whatever has another shape is left to node:http, which may take it or refuse it. So it must give
+ * only requests that node:http takes, too, and read them in the same way.
+ */
+
+import type { Socket } from "node:net";
+import { isSameSecret } from "../../service/auth/same-secret.ts";
+import { type HeaderFields, readFields } from "./fields.ts";
+
+export interface QuickRequest {
+  readonly method: string;
+  readonly url: string;
+  readonly headers: HeaderFields["headers"];
+  readonly rawHeaders: readonly string[];
+  readonly httpVersionMajor: 1;
+  readonly httpVersionMinor: 1;
+  readonly socket: Socket;
+  /** Nothing of it is on its way. */
+  readonly complete: true;
+  /** Its memory holds the head, too, and is used by nobody else. */
+  readonly body: Uint8Array;
+}
+
+/** A larger head is unusual. */
+const headBytesMax = 2048;
+const lineEnd = "\r\n";
+const headEnd = "\r\n\r\n";
+/** Visible characters. A `#` has no place in a target. */
+const requestLine = /^(GET|HEAD|PUT|DELETE) (\/(?:key|_geecache)\/[!"$-~]+) HTTP\/1\.1$/;
+
+/** Reads the requests of one connection. Most clients send the same fields each time, which are parsed only once. */
+export class RequestReader {
+  readonly #socket: Socket;
+  readonly #headBytesMax: number;
+  #fieldsText = "";
+  #fields: HeaderFields | undefined;
+
+  constructor(socket: Socket, headerBytesMax: number) {
+    this.#socket = socket;
+    this.#headBytesMax = Math.min(headBytesMax, headerBytesMax);
+  }
+
+  /** Undefined when `bytes` are not exactly one request of that shape. */
+  read(bytes: Buffer): QuickRequest | undefined {
+    const text = bytes.toString("latin1", 0, this.#headBytesMax);
+    const lineLength = text.indexOf(lineEnd);
+    const headLength = text.indexOf(headEnd, lineLength);
+    if (lineLength < 0 || headLength < 0) return undefined;
+    // Strings of their own: a part of `text` would keep all of it in memory, and handlers keep parts.
+    const [, method, url] = requestLine.exec(bytes.toString("latin1", 0, lineLength)) ?? [];
+    if (method === undefined || url === undefined) return undefined;
+    const fields = this.#fieldsIn(bytes.toString("latin1", lineLength + lineEnd.length, headLength));
+    const bodyAt = headLength + headEnd.length;
+    if (fields === undefined || bytes.length !== bodyAt + fields.contentLength) return undefined;
+    if (fields.contentLength > 0 && method !== "PUT") return undefined;
+    return {
+      method,
+      url,
+      headers: fields.headers,
+      rawHeaders: fields.rawHeaders,
+      httpVersionMajor: 1,
+      httpVersionMinor: 1,
+      socket: this.#socket,
+      complete: true,
+      body: bytes.subarray(bodyAt),
+    };
+  }
+
+  #fieldsIn(text: string): HeaderFields | undefined {
+    const hasSecret = this.#fields?.headers.authorization !== undefined;
+    if (hasSecret ? isSameSecret(text, this.#fieldsText) : text === this.#fieldsText) return this.#fields;
+    this.#fields = readFields(text);
+    this.#fieldsText = text;
+    return this.#fields;
+  }
+}

@@ -1,0 +1,118 @@
+/**
+ * @module
+ * Keeps browsers out: which `Host` and `Origin` a request may come with.
+ *
+ * A page of any site can make its visitor's browser send requests to addresses that only the visitor reaches. If the
+ * site points a name of its own at such an address (DNS rebinding), `Host` shows it. A request from another site shows
+ * itself by `Origin` or `Sec-Fetch-Site`.
+ */
+
+import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
+import { isIP } from "node:net";
+import { isLoopback } from "../../../base/address/loopback.ts";
+import { BalsaError } from "../../../base/errors/balsa-error.ts";
+import { type Credentials, dnsNamesOf } from "../../../base/tls/credentials.ts";
+import type { PortTls } from "../../../base/tls/mode.ts";
+
+/** The name without the dot that may end it, and the port with its colon. */
+const hostForm = /^(\[[0-9a-f:.]+\]|[^:/?#@[\]\s]+?)\.?(:\d{1,5})?$/;
+/** Load balancers and orchestrators put any name into the Host of their probes. */
+const probePath = /^\/(?:livez|readyz)(?:\?|$)/;
+
+export interface GuardOptions {
+  /** Names, with or without a port, that this node answers to besides the loopback names. */
+  readonly allowedHosts: readonly string[];
+  /** Of this port. Over TLS, the node answers to the names of its certificate too. */
+  readonly tls: PortTls;
+  /** Origins that may call from a browser, exactly as browsers send them. */
+  readonly corsOrigins: readonly string[];
+}
+
+/** What the guard looks at. */
+export interface GuardedRequest extends Pick<IncomingMessage, "method" | "url" | "headers" | "httpVersionMinor"> {
+  readonly rawHeaders: readonly string[];
+  readonly socket: Pick<IncomingMessage["socket"], "localAddress"> & { readonly encrypted?: boolean };
+}
+
+export class Guard {
+  readonly #allowedHosts: ReadonlySet<string>;
+  readonly #corsOrigins: ReadonlySet<string>;
+  #certificateHosts: ReadonlySet<string> = new Set();
+  /** The last Host that was taken for its name, on any address: nearly every request repeats it. */
+  #knownHost = "";
+
+  constructor(options: GuardOptions) {
+    this.#allowedHosts = new Set(options.allowedHosts.map(plainHost));
+    this.#corsOrigins = new Set(options.corsOrigins);
+    if (options.tls.mode !== "off") this.setCredentials(options.tls.credentials);
+  }
+
+  setCredentials(credentials: Credentials): void {
+    this.#certificateHosts = new Set(dnsNamesOf(credentials));
+  }
+
+  /**
+   * Throws BAD_REQUEST, WRONG_HOST or FORBIDDEN. Gives the origin that the answer's CORS fields must name, empty
+   * when there is none.
+   */
+  admit(request: GuardedRequest): string {
+    this.#checkHost(request);
+    const headers = request.headers;
+    if (headers.origin === undefined && headers["sec-fetch-site"] === undefined) return "";
+    return this.#checkOrigin(request.method ?? "", headers);
+  }
+
+  #checkHost(request: GuardedRequest): void {
+    const host = request.headers.host;
+    if (countHosts(request.rawHeaders) > 1) throw new BalsaError("BAD_REQUEST", "the request has two Host fields");
+    if (host === this.#knownHost && host !== "") return;
+    if (host === undefined || host === "") {
+      if (request.httpVersionMinor === 0) return;
+      throw new BalsaError("BAD_REQUEST", "the request has no Host field");
+    }
+    const [, name, port = ""] = hostForm.exec(host.toLowerCase()) ?? [];
+    if (name === undefined) throw new BalsaError("BAD_REQUEST", "the Host field is not a name with a port");
+    const address = name.replace(/^\[(.*)\]$/, "$1");
+    if (isLoopback(address) || this.#allowedHosts.has(name) || this.#allowedHosts.has(name + port)) {
+      this.#knownHost = host;
+      return;
+    }
+    // A browser that was sent here by a name of somebody else's has ended the connection before it asked.
+    if (request.socket.encrypted === true && this.#certificateHosts.has(name)) return;
+    // An address as a number is no name that a site could point elsewhere. On loopback nobody needs another one.
+    const isOutside = !isLoopback(request.socket.localAddress ?? "127.0.0.1");
+    if (isOutside && (isIP(address) !== 0 || probePath.test(request.url ?? ""))) return;
+    throw new BalsaError(
+      "WRONG_HOST",
+      `this node does not answer to the name ${name.slice(0, 100)}; --allowed-host can name it`,
+    );
+  }
+
+  #checkOrigin(method: string, headers: IncomingHttpHeaders): string {
+    const origin = headers.origin;
+    if (origin === undefined) {
+      const followsLink = method === "GET" && headers["sec-fetch-mode"] === "navigate";
+      if (headers["sec-fetch-site"] !== "cross-site" || followsLink) return "";
+      throw new BalsaError("FORBIDDEN", "the request comes from another site");
+    }
+    if (this.#corsOrigins.has(origin)) return origin;
+    if (origin === `http://${headers.host}` || origin === `https://${headers.host}`) return "";
+    throw new BalsaError("FORBIDDEN", "the request comes from another site; --cors-origin can name it");
+  }
+}
+
+function countHosts(rawHeaders: readonly string[]): number {
+  let hosts = 0;
+  for (let at = 0; at < rawHeaders.length; at += 2) {
+    const name = rawHeaders[at] ?? "";
+    if (name.length === 4 && (name === "Host" || name.toLowerCase() === "host")) hosts++;
+  }
+  return hosts;
+}
+
+/** As names are compared: in lower case, without the dot that may end a name. */
+function plainHost(host: string): string {
+  const lower = host.toLowerCase();
+  const [, name, port = ""] = hostForm.exec(lower) ?? [];
+  return name === undefined ? lower : name + port;
+}

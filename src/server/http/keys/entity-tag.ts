@@ -1,0 +1,62 @@
+/**
+ * @module
+ * Entity tags (RFC 9110, section 8.8.3): those of this store are the revision of the key's last change, in quotes.
+ */
+
+import { BalsaError } from "../../../base/errors/balsa-error.ts";
+
+/** One tag of a list, with what separates it from the next; empty places in a list do not count. */
+const listedTag = /\s*(?:,\s*)*(W\/)?"([\x21\x23-\x7e\x80-\xff]*)"\s*(?:,|$)/y;
+const revisionForm = /^[1-9]\d{0,15}$/;
+
+interface EntityTag {
+  readonly weak: boolean;
+  /** What stands between the quotes. */
+  readonly opaque: string;
+}
+
+export function tagOf(modRevision: number): string {
+  return `"${modRevision}"`;
+}
+
+export function isAnyTag(field: string): boolean {
+  return field === "*" || field.trim() === "*";
+}
+
+/**
+ * The revisions that the tags of an `If-Match` stand for. Weak tags and those of others match nothing, and are left out.
+ * Throws BAD_REQUEST for what is no list of tags, and for an empty one.
+ */
+export function revisionsIn(ifMatch: string): readonly number[] {
+  const tags = parseTags("If-Match", ifMatch);
+  if (tags.length === 0) throw notTags("If-Match");
+  const revisions = new Set<number>();
+  for (const { weak, opaque } of tags) {
+    const revision = !weak && revisionForm.test(opaque) ? Number(opaque) : Number.NaN;
+    if (Number.isSafeInteger(revision)) revisions.add(revision);
+  }
+  return [...revisions];
+}
+
+/** Whether a read with this `If-None-Match` finds the key unchanged at `modRevision`: weak tags match too. */
+export function isUnchanged(ifNoneMatch: string, modRevision: number): boolean {
+  if (isAnyTag(ifNoneMatch)) return true;
+  const wanted = String(modRevision);
+  return parseTags("If-None-Match", ifNoneMatch).some(({ opaque }) => opaque === wanted);
+}
+
+function parseTags(field: string, text: string): readonly EntityTag[] {
+  const tags: EntityTag[] = [];
+  const list = text.trim();
+  listedTag.lastIndex = 0;
+  while (listedTag.lastIndex < list.length) {
+    const found = listedTag.exec(list);
+    if (found === null) throw notTags(field);
+    tags.push({ weak: found[1] !== undefined, opaque: found[2] ?? "" });
+  }
+  return tags;
+}
+
+function notTags(field: string): BalsaError {
+  return new BalsaError("BAD_REQUEST", `${field} takes * or a list of ETags, such as "42", "43"`);
+}

@@ -1,0 +1,102 @@
+/**
+ * @module
+ * Answers to reads of a key: the value or a part of it, the record in JSON, or that the client has it already.
+ */
+
+import type { KeyRead, KeyRecord } from "../../../kv/state-view.ts";
+import { itemObject } from "../../parse/item-json.ts";
+import { momentHeaders } from "../../service/reads.ts";
+import type { Exchange } from "../exchange/exchange.ts";
+import { parseByteRange } from "./byte-range.ts";
+import { isAnyTag, isUnchanged, revisionsIn, tagOf } from "./entity-tag.ts";
+import type { ReadAsk, ReadTerms } from "./read-options.ts";
+
+/**
+ * Value and record share a path and a tag. Caches keep them apart by `Accept`, and ask each time whether what they have
+ * is current. `ageMs` is what Balsa-Age-Ms says; below 0 nothing is said.
+ */
+export function answerRead(exchange: Exchange, ask: ReadAsk, read: KeyRead, ageMs: number): void {
+  const { revision, record } = read;
+  if (record === undefined) {
+    const headers = ["Vary", "Accept", "Cache-Control", "no-cache", ...momentHeaders(revision, ageMs)];
+    exchange.refuse("KEY_NOT_FOUND", "there is no such key", headers);
+  } else if (ask.terms === undefined) {
+    exchange.sendWhole(200, valueHeaders(record, revision, ageMs), record.value);
+  } else {
+    answerOnTerms(exchange, { key: ask.key, terms: ask.terms, record, revision, ageMs });
+  }
+}
+
+interface Found {
+  readonly key: Uint8Array;
+  readonly terms: ReadTerms;
+  readonly record: KeyRecord;
+  readonly revision: number;
+  readonly ageMs: number;
+}
+
+/** In the order of RFC 9110, section 13.2.2. */
+function answerOnTerms(exchange: Exchange, found: Found): void {
+  const { key, terms, record, revision, ageMs } = found;
+  const { isRecord, ifMatch, ifNoneMatch } = terms;
+  const { modRevision } = record;
+  const headers = ["ETag", tagOf(modRevision), "Vary", "Accept", ...momentHeaders(revision, ageMs)];
+  if (ifMatch !== undefined && !isAnyTag(ifMatch) && !revisionsIn(ifMatch).includes(modRevision)) {
+    headers.push("Cache-Control", "no-cache");
+    exchange.refuse("PRECONDITION_FAILED", `the key stands at revision ${modRevision}`, headers);
+  } else if (ifNoneMatch !== undefined && isUnchanged(ifNoneMatch, modRevision)) {
+    headers.push("Cache-Control", "no-cache");
+    exchange.send(304, headers, "");
+  } else if (isRecord) {
+    exchange.json(200, itemObject(key, record), headers);
+  } else {
+    answerValue(exchange, found, headers);
+  }
+}
+
+/** The part that `Range` names, or the whole value. `headers` are those of a part, and are extended. */
+function answerValue(exchange: Exchange, { terms, record, revision, ageMs }: Found, headers: string[]): void {
+  const { range, ifRange } = terms;
+  const { modRevision, value } = record;
+  const isPart = range !== undefined && exchange.request.method === "GET";
+  const isSame = ifRange === undefined || ifRange.trim() === tagOf(modRevision);
+  const part = isPart && isSame ? parseByteRange(range, value.length) : undefined;
+  if (part === undefined) return exchange.sendWhole(200, valueHeaders(record, revision, ageMs), value);
+  headers.push("Cache-Control", "no-cache", "Accept-Ranges", "bytes");
+  if (part === null) {
+    headers.push("Content-Range", `bytes */${value.length}`);
+    return exchange.refuse("RANGE_NOT_SATISFIABLE", `the value has ${value.length} bytes`, headers);
+  }
+  headers.push("Content-Type", "application/octet-stream");
+  headers.push("Content-Range", `bytes ${part.from}-${part.to - 1}/${value.length}`);
+  exchange.send(206, headers, value.subarray(part.from, part.to));
+}
+
+/** The one answer that has to be made fast: a list in one piece, of exactly its size. */
+function valueHeaders(record: KeyRecord, revision: number, ageMs: number): string[] {
+  const length = String(record.value.length);
+  const tag = tagOf(record.modRevision);
+  const at = String(revision);
+  const type = "application/octet-stream";
+  // biome-ignore format: a name and its value a line
+  return ageMs < 0
+    ? [
+        "Content-Type", type,
+        "Content-Length", length,
+        "ETag", tag,
+        "Vary", "Accept",
+        "Cache-Control", "no-cache",
+        "Accept-Ranges", "bytes",
+        "Balsa-Revision", at,
+      ]
+    : [
+        "Content-Type", type,
+        "Content-Length", length,
+        "ETag", tag,
+        "Vary", "Accept",
+        "Cache-Control", "no-cache",
+        "Accept-Ranges", "bytes",
+        "Balsa-Revision", at,
+        "Balsa-Age-Ms", String(ageMs),
+      ];
+}

@@ -1,0 +1,298 @@
+/**
+ * @module
+ * The listener: node:http with a limit on everything, a quick lane before it, and an answer to whatever cannot be parsed.
+ */
+
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
+import { type Socket, Server as TcpServer } from "node:net";
+import { StartError } from "../../base/errors/balsa-error.ts";
+import type { Credentials } from "../../base/tls/credentials.ts";
+import type { NamedCounts } from "../cache/groups.ts";
+import type { Backend } from "../service/backend.ts";
+import { Meter } from "../status/meter.ts";
+import { Acceptor } from "./connection/acceptor.ts";
+import { type Arrival, Connection } from "./connection/connection.ts";
+import { Connections, tooManyConnections } from "./connection/connections.ts";
+import { describeParseError, notInTime } from "./connection/parse-error.ts";
+import { takeConnections } from "./connection/speak-http.ts";
+import { takeAbsoluteForm } from "./connection/target.ts";
+import { type Accounts, Exchange } from "./exchange/exchange.ts";
+import { isStreamed } from "./exchange/message.ts";
+import type { HttpOptions } from "./exchange/options.ts";
+import { rawProblem } from "./exchange/problem.ts";
+import { SlowRequests } from "./exchange/slow-requests.ts";
+import { type LaneOptions, openLane } from "./fast-path/lane.ts";
+import { Router } from "./router.ts";
+import { isObservation } from "./routes.ts";
+import type { WatchCounts } from "./watch/watches.ts";
+
+/** As many wait in the kernel to be accepted, if it allows that: one that finds no place there tries again only after 1 s. */
+const backlogMax = 4_096;
+const drainPollMs = 20;
+const slash = 0x2f;
+
+export class HttpServer {
+  readonly meter: Meter = new Meter();
+  readonly #accounts: Accounts;
+  readonly #options: HttpOptions;
+  readonly #server: Server;
+  readonly #router: Router;
+  readonly #connections: Connections;
+  /** Null where no connection has TLS. */
+  readonly #acceptor: Acceptor | null;
+  readonly #sweeper: NodeJS.Timeout;
+  /**
+   * The last exchange of the quick lane without a token. It keeps the shapes of all that a request and its connection are made
+   * of (src/actors/runtime/shapes.ts). That is little, as long as node:http does not serve the connection.
+   */
+  #sample: Exchange | undefined;
+
+  constructor(backend: Backend, options: HttpOptions) {
+    this.#options = options;
+    this.#router = new Router(backend, options);
+    this.#connections = new Connections(options);
+    const slow = new SlowRequests(options.slowRequestMs, (message, fields) => backend.warn(message, fields));
+    this.#accounts = { meter: this.meter, slow };
+    const server = createServer({
+      maxHeaderSize: options.headerBytesMax,
+      headersTimeout: options.headersTimeoutMs,
+      requestTimeout: options.requestTimeoutMs,
+      connectionsCheckingInterval: options.connectionsCheckingIntervalMs,
+      // Its timer would be made anew for every request; `#sweep` does the same for all connections at once.
+      keepAliveTimeout: 0,
+      requireHostHeader: false,
+      noDelay: true,
+    });
+    // Those that are being closed count.
+    server.maxConnections = options.connectionsMax + 2 * options.refusedConnectionsMax;
+    server.maxRequestsPerSocket = 0;
+    // node:http drops what exceeds its count of fields without a word: a condition or a second Host would go unseen.
+    // `maxHeaderSize` bounds them.
+    server.maxHeadersCount = 0;
+    // A client may close its half of the connection and still read: it is owed its answer.
+    Object.assign(server, { httpAllowHalfOpen: true });
+    this.#acceptor = this.#createAcceptor(server, backend);
+    server.on("request", (request, response) => this.#onArrival({ request, response, awaitsContinue: false }));
+    server.on("checkContinue", (request, response) => this.#onArrival({ request, response, awaitsContinue: true }));
+    server.on("checkExpectation", (request, response) => this.#onExpectation(request, response));
+    server.on("clientError", (error: NodeJS.ErrnoException, socket) => this.#onClientError(error, socket as Socket));
+    server.on("connect", (_request, socket) => {
+      socket.end(rawProblem("BAD_REQUEST", "this is not a proxy"));
+    });
+    this.#server = server;
+    this.#sweeper = setInterval(() => this.#sweep(), options.connectionsCheckingIntervalMs).unref();
+  }
+
+  /** Of the port that it listens on: for connections from now on. */
+  setCredentials(credentials: Credentials): void {
+    this.#acceptor?.setCredentials(credentials);
+    this.#router.setCredentials(credentials);
+  }
+
+  /** PEM: those of the other nodes' certificates. */
+  setPeerAuthorities(authorities: string): void {
+    this.#acceptor?.setPeerAuthorities(authorities);
+  }
+
+  get connections(): number {
+    return this.#connections.size;
+  }
+
+  get watches(): WatchCounts {
+    return this.#router.watches;
+  }
+
+  get caches(): readonly NamedCounts[] {
+    return this.#router.caches;
+  }
+
+  /** Whether a client of this node wants to hear of every change. */
+  get isWatched(): boolean {
+    return this.#router.isWatched;
+  }
+
+  /** The state may have moved on: called at every turn of the node. */
+  wake(): void {
+    this.#router.wake();
+  }
+
+  /** Resolves with the port that is bound; rejects with a StartError that says in one line why not. */
+  listen(host: string, port: number): Promise<number> {
+    return new Promise((resolve, reject) => {
+      const onError = (error: NodeJS.ErrnoException): void => {
+        clearInterval(this.#sweeper);
+        reject(new StartError(`http ${host}:${port} ${bindFailure(error)}`, { cause: error }));
+      };
+      this.#server.once("error", onError);
+      this.#server.listen({ host, port, backlog: backlogMax }, () => {
+        this.#server.off("error", onError);
+        const address = this.#server.address();
+        resolve(typeof address === "object" && address !== null ? address.port : port);
+      });
+    });
+  }
+
+  /**
+   * Takes no more connections and refuses requests, waits until what is pending has been answered or `graceMs`
+   * milliseconds are over, then cuts what is left.
+   */
+  async stop(graceMs: number): Promise<void> {
+    clearInterval(this.#sweeper);
+    this.#acceptor?.close();
+    // node:http's own `close` cuts answers that are written and not taken yet: it counts their connections as idle.
+    const closed = new Promise<void>((resolve) => {
+      TcpServer.prototype.close.call(this.#server, () => resolve());
+    });
+    this.#router.stop();
+    // A request may be on its way on those that have not asked yet.
+    for (const [socket, connection] of this.#connections)
+      if (connection.hasAsked && !isBusy(socket, connection)) socket.destroy();
+    const until = performance.now() + graceMs;
+    while (this.#isBusy() && performance.now() < until) {
+      await new Promise((resolve) => setTimeout(resolve, drainPollMs));
+    }
+    this.#server.close();
+    for (const [socket] of this.#connections) socket.destroy();
+    await closed;
+  }
+
+  #isBusy(): boolean {
+    for (const [socket, connection] of this.#connections) if (isBusy(socket, connection)) return true;
+    return false;
+  }
+
+  /** Cuts connections on which nothing has moved for too long: idle ones, and those that do not take their answer. */
+  #sweep(): void {
+    const { headersTimeoutMs, keepAliveTimeoutMs, silenceTimeoutMs } = this.#options;
+    const nowMs = performance.now();
+    this.#accounts.slow.sweep(nowMs);
+    for (const [socket, connection] of this.#connections) {
+      const silentMs = connection.silentMs(nowMs);
+      // node:http says the same to those that it serves.
+      if (connection.isMute && silentMs >= headersTimeoutMs) connection.refuse("REQUEST_TIMEOUT", notInTime);
+      if (silentMs >= (isBusy(socket, connection) ? silenceTimeoutMs : keepAliveTimeoutMs)) socket.destroy();
+    }
+  }
+
+  #createAcceptor(server: Server, backend: Backend): Acceptor | null {
+    const { tls, peerAuthorities, handshakeTimeoutMs: timeoutMs } = this.#options;
+    if (tls.mode === "off") {
+      this.#openLanes(server);
+      return null;
+    }
+    return new Acceptor(
+      server,
+      { tls, peerAuthorities, timeoutMs },
+      {
+        enter: (socket) => this.#onConnection(socket),
+        replace: (before, after) => this.#connections.replace(before, after),
+        warn: (message, fields) => backend.warn(message, fields),
+      },
+    );
+  }
+
+  /** Each connection begins in the quick lane. */
+  #openLanes(server: Server): void {
+    const speakHttp = takeConnections(server);
+    const options: LaneOptions = {
+      headerBytesMax: this.#options.headerBytesMax,
+      speakHttp: (socket) => {
+        if (this.#sample?.request.socket === socket) this.#sample = undefined;
+        speakHttp(socket);
+      },
+      onRequest: (request, response) => this.#onArrival({ request, response, awaitsContinue: false }),
+    };
+    server.on("connection", (socket) => {
+      this.#onConnection(socket).open(socket);
+      openLane(socket, options);
+    });
+  }
+
+  #onConnection(socket: Socket): Connection {
+    const onTurn = (arrival: Arrival): void => this.#onRequest(connection, arrival);
+    const connection = new Connection(socket, { pipelinedMax: this.#options.pipelinedMax, onTurn });
+    this.#connections.add(socket, connection);
+    socket.once("close", () => {
+      this.#connections.delete(connection.socket);
+      for (const exchange of connection.close()) {
+        this.#accounts.slow.onAbandoned(exchange, performance.now());
+        this.#router.abandon(exchange);
+      }
+    });
+    return connection;
+  }
+
+  #onArrival(arrival: Arrival): void {
+    const { socket } = arrival.request;
+    const connection = this.#connections.get(socket);
+    if (connection === undefined || connection.isEnding) return;
+    const isGuest = !connection.hasAsked && !this.#connections.onAsked(socket);
+    connection.hasAsked = true;
+    if (isGuest) return this.#onGuest(connection, arrival);
+    // Without a socket it came before the one ahead of it was answered.
+    if (arrival.response.socket === null && connection.postpone(arrival)) return;
+    this.#onRequest(connection, arrival);
+  }
+
+  #onRequest(connection: Connection, arrival: Arrival): void {
+    const exchange = this.#begin(arrival);
+    if (arrival.response.socket === null) connection.holdPipelined(exchange);
+    this.#router.onRequest(exchange);
+    if (!exchange.answered) connection.hold(exchange);
+  }
+
+  /** The only request of a connection beyond those that are served. */
+  #onGuest(connection: Connection, arrival: Arrival): void {
+    connection.hearNoMore();
+    const exchange = this.#begin(arrival);
+    exchange.closing = true;
+    if (!isObservation(arrival.request)) return exchange.refuse("OVERLOADED", tooManyConnections);
+    this.#router.onRequest(exchange);
+    if (!exchange.answered) connection.hold(exchange);
+  }
+
+  #begin({ request, response, awaitsContinue }: Arrival): Exchange {
+    if (request.url?.charCodeAt(0) !== slash && isStreamed(request)) takeAbsoluteForm(request);
+    const exchange = new Exchange(request, response, performance.now(), this.#accounts);
+    exchange.awaitsContinue = awaitsContinue;
+    if (!isStreamed(request) && request.headers.authorization === undefined) this.#sample = exchange;
+    return exchange;
+  }
+
+  #onExpectation(request: IncomingMessage, response: ServerResponse): void {
+    const exchange = new Exchange(request, response, performance.now(), this.#accounts);
+    exchange.closing = true;
+    exchange.refuse("BAD_REQUEST", "the only expectation met here is 100-continue");
+  }
+
+  #onClientError(error: NodeJS.ErrnoException, socket: Socket): void {
+    const connection = this.#connections.get(socket);
+    if (connection === undefined || !socket.writable || error.code === "ECONNRESET") {
+      socket.destroy();
+      return;
+    }
+    // The rest of the request may have been sent long ago, and waits for this side to read it.
+    if (error.code === "ERR_HTTP_REQUEST_TIMEOUT" && connection.isHeldBack) return;
+    const [code, detail] = describeParseError(error);
+    connection.refuse(code, detail);
+  }
+}
+
+/** Whether an answer is owed, or not taken yet. */
+function isBusy(socket: Socket, connection: Connection): boolean {
+  return connection.isBusy || socket.writableLength > 0;
+}
+
+function bindFailure(error: NodeJS.ErrnoException): string {
+  switch (error.code) {
+    case "EADDRINUSE":
+      return "is in use";
+    case "EADDRNOTAVAIL":
+      return "is not an address of this machine";
+    case "EACCES":
+      return "needs more rights than this process has";
+    case undefined:
+    default:
+      return `cannot be listened on: ${error.message}`;
+  }
+}

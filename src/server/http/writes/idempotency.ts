@@ -1,0 +1,102 @@
+/**
+ * @module
+ * `Idempotency-Key` and `Balsa-Session`: what makes a write that is sent again the same write (§8, dissertation §6.3).
+ */
+
+import { createHash } from "node:crypto";
+import { BalsaError } from "../../../base/errors/balsa-error.ts";
+import type { Idempotency, SessionPlace } from "../../../kv/command.ts";
+import { idempotencyKeyBytesMax, requestHashBytes, sessionNumberMax, sessionNumbersMax } from "../../../kv/limits.ts";
+import type { HttpRequest } from "../exchange/message.ts";
+
+const visible = /^[\x21-\x7e]+$/;
+
+const sessionForm = /^([\w-]{16}); *number=([1-9]\d{0,15}); *awaited=([1-9]\d{0,15})$/;
+
+/** How its client names a write: by a key, or by its place in a session, whose id is the key then. */
+export interface WriteName {
+  readonly key: string;
+  readonly place?: SessionPlace;
+}
+
+/** What the request says of itself; undefined when it is a new one each time that it is sent. */
+export function parseWriteName(request: HttpRequest): WriteName | undefined {
+  const key = parseIdempotencyKey(request);
+  const session = request.headers["balsa-session"];
+  if (session === undefined) return key === undefined ? undefined : { key };
+  if (key !== undefined)
+    throw new BalsaError("BAD_REQUEST", "a write has an Idempotency-Key or a Balsa-Session, not both");
+  const [, id = "", number = "", awaited = ""] = sessionForm.exec(String(session)) ?? [];
+  const place = { number: Number(number), awaited: Number(awaited) };
+  const isPlace = id !== "" && place.number <= sessionNumberMax && place.awaited <= place.number;
+  if (!isPlace) throw new BalsaError("BAD_REQUEST", sessionDetail);
+  if (place.number - place.awaited < sessionNumbersMax) return { key: id, place };
+  throw new BalsaError(
+    "BAD_REQUEST",
+    `a session's number is less than ${sessionNumbersMax} above the lowest awaited one: open another session`,
+  );
+}
+
+/**
+ * That of a request that begins a session, which has no place in one. It says so in the same field as all writes after it.
+ * Were a proxy to take that field away, it would show here, and not when a write is repeated.
+ */
+export function parseOpeningName(request: HttpRequest): WriteName | undefined {
+  if (request.headers["balsa-session"] !== "new")
+    throw new BalsaError("BAD_REQUEST", "a session begins with the header Balsa-Session: new");
+  const key = parseIdempotencyKey(request);
+  return key === undefined ? undefined : { key };
+}
+
+const sessionDetail =
+  "Balsa-Session takes the session's id, the number of the write, and the lowest number whose answer is awaited, as in " +
+  "HcXk3v0uEmBqY2-d; number=7; awaited=5";
+
+/** The key that the request carries; undefined when it carries none. */
+function parseIdempotencyKey(request: HttpRequest): string | undefined {
+  const key = request.headers["idempotency-key"];
+  if (key === undefined) return undefined;
+  // node:http joins a repeated field with a comma and a space, which is none of these characters.
+  if (typeof key === "string" && visible.test(key) && key.length <= idempotencyKeyBytesMax) return key;
+  throw new BalsaError(
+    "BAD_REQUEST",
+    `Idempotency-Key takes 1 to ${idempotencyKeyBytesMax} visible ASCII characters, once`,
+  );
+}
+
+/** `queryText` is what follows the `?` of the target. */
+export function idempotencyOf(
+  { key, place }: WriteName,
+  request: HttpRequest,
+  queryText: string,
+  body: Uint8Array,
+): Idempotency {
+  const named = { key: Buffer.from(key, "latin1"), requestHash: requestHashOf(request, queryText, body) };
+  return place === undefined ? named : { ...named, place };
+}
+
+/**
+ * Of all that decides what a write does: method, path, query, conditions and body. Where it is sent and how long it
+ * may take does not count, nor does `redirect`, so that the same write may go to another node.
+ */
+function requestHashOf({ method, url = "", headers }: HttpRequest, queryText: string, body: Uint8Array): Uint8Array {
+  const mark = url.indexOf("?");
+  const path = mark < 0 ? url : url.slice(0, mark);
+  const parameters = queryText.split("&").filter((pair) => pair !== "" && !/^redirect(?:=|$)/.test(pair));
+  const asked = [method, path, parameters.sort(), headers["if-match"] ?? null, headers["if-none-match"] ?? null];
+  // JSON keeps the parts apart, whatever they hold.
+  return createHash("sha256")
+    .update(JSON.stringify(asked))
+    .update("\n")
+    .update(body)
+    .digest()
+    .subarray(0, requestHashBytes);
+}
+
+/** Requests that have no use for a name must not seem to obey it. */
+export function refuseWriteName({ headers }: HttpRequest): void {
+  for (const name of ["Idempotency-Key", "Balsa-Session"]) {
+    if (headers[name.toLowerCase()] === undefined) continue;
+    throw new BalsaError("BAD_REQUEST", `${name} has no use here: this request may be sent again as it is`);
+  }
+}

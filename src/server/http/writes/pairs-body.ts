@@ -1,0 +1,39 @@
+/**
+ * @module
+ * The keys and values in the body of `POST /key`.
+ */
+
+import { BalsaError } from "../../../base/errors/balsa-error.ts";
+import type { KeyValue } from "../../../kv/command.ts";
+import { bad, encodeText, shown } from "../../parse/fields.ts";
+import { parseJsonObject } from "../../parse/json-text.ts";
+
+/** Keys of one `POST /key`: every node applies them in one go, and does nothing else meanwhile. */
+const pairsMax = 10_000;
+
+export interface PairLimits {
+  readonly keyBytesMax: number;
+  readonly valueBytesMax: number;
+}
+
+/** The body of `POST /key`: an object of strings. */
+export function parsePairs(body: Uint8Array, limits: PairLimits): readonly KeyValue[] {
+  const entries = Object.entries(parseJsonObject(body));
+  if (entries.length > pairsMax) throw bad(`the body names ${entries.length} keys, more than ${pairsMax}`);
+  const pairs = entries.map(([name, text]) => {
+    if (typeof text !== "string") throw bad(`the value of ${shown(name)} is not a string`);
+    const key = encodeText(name, "a key");
+    const value = encodeText(text, `the value of ${shown(name)}`);
+    if (key.length === 0) throw bad("a key is empty");
+    if (key.length > limits.keyBytesMax) throw bad(`a key has ${key.length} bytes, more than ${limits.keyBytesMax}`);
+    if (value.length > limits.valueBytesMax) {
+      throw new BalsaError(
+        "VALUE_TOO_LARGE",
+        `the value of ${shown(name)} is larger than ${limits.valueBytesMax} bytes`,
+      );
+    }
+    return { key, value };
+  });
+  if (pairs.length === 0) throw bad("the body names no key");
+  return pairs;
+}

@@ -1,0 +1,59 @@
+/**
+ * @module
+ * Answers to writes of keys: what they did, or why they did nothing.
+ */
+
+import type { Outcome } from "../../../actors/ingress/request.ts";
+import { unreachable } from "../../../base/errors/assert.ts";
+import type { Result } from "../../../kv/result.ts";
+import type { Exchange } from "../exchange/exchange.ts";
+import { answerRefusal } from "../exchange/refusal.ts";
+
+export function answerWrite(exchange: Exchange, revision: number, result: Result): void {
+  const headers = ["Balsa-Revision", String(revision)];
+  switch (result.kind) {
+    case "put":
+      headers.push("ETag", `"${result.modRevision}"`);
+      if (result.leaseId !== undefined) headers.push("Balsa-Lease", String(result.leaseId));
+      return exchange.send(204, headers, "");
+    case "deleted":
+      headers.push("Balsa-Deleted", String(result.deleted));
+      return exchange.send(204, headers, "");
+    case "putAll":
+      return exchange.json(200, { revision }, headers);
+    case "compacted":
+      return exchange.json(200, { compactedRevision: result.compactedRevision }, headers);
+    case "txn":
+      // Sent again under an Idempotency-Key: where the key stood was too long to be remembered.
+      return exchange.refuse("PRECONDITION_FAILED", "the key stood at none of these revisions", headers);
+    case "conditionFailed":
+    case "leaseNotFound":
+    case "leaseFull":
+    case "alreadyCompacted":
+    case "wrongRevision":
+    case "keyChangedTwice":
+    case "tooLarge":
+    case "idempotencyMismatch":
+    case "sessionsFull":
+    case "sessionForgotten":
+    case "settingRefused":
+    case "tokenRevoked":
+    case "forbidden":
+    case "leaseGranted":
+    case "leasesKept":
+    case "leaseEnded":
+    case "sessionOpened":
+    case "settingChanged":
+      return answerRefusal(exchange, result, headers);
+    default:
+      return unreachable(result);
+  }
+}
+
+export function answerDeletedRange(exchange: Exchange, outcome: Outcome): void {
+  if (outcome.kind !== "applied") return;
+  const { revision, result } = outcome;
+  const headers = ["Balsa-Revision", String(revision)];
+  if (result.kind === "deleted") exchange.json(200, { deleted: result.deleted, revision }, headers);
+  else answerRefusal(exchange, result, headers);
+}

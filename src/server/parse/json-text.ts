@@ -1,0 +1,38 @@
+/**
+ * @module
+ * JSON as bodies carry it (RFC 8259), refused where two readers could understand it differently.
+ */
+
+import { parseJsonText } from "../../base/json/parse.ts";
+import { placeOf } from "../../base/json/place.ts";
+import { inspectNames, type JsonBounds } from "../../base/json/repeated-name.ts";
+import { decodeJsonText } from "../../base/json/text.ts";
+import { bad, shown } from "./fields.ts";
+
+/** Twice what the largest body needs that any route takes. */
+const bounds: JsonBounds = { marksMax: 50_000, depthMax: 128 };
+
+/**
+ * Throws BAD_REQUEST for text that is no JSON object, and for any object in it that names a field twice. It does so too
+ * for text that would block the thread: a few megabytes of braces take half a second to parse and check.
+ */
+export function parseJsonObject(body: Uint8Array): object {
+  const text = textOf(body);
+  const names = inspectNames(text, bounds);
+  if (names.kind === "tooDeep") throw bad(`the body nests objects and lists more than ${bounds.depthMax} deep`);
+  if (names.kind === "tooMany") throw bad("the body has more fields and values than any request takes");
+  const parsed = parseJsonText(text);
+  if (parsed.kind === "fault") throw bad(`the body is not JSON: ${parsed.why}`);
+  const { value } = parsed;
+  if (typeof value !== "object" || value === null || Array.isArray(value)) throw bad("the body is not a JSON object");
+  if (names.kind === "repeated")
+    throw bad(`the body names ${shown(names.name)} twice in one object, again at ${placeOf(text, names.at)}`);
+  return value;
+}
+
+function textOf(body: Uint8Array): string {
+  const decoded = decodeJsonText(body);
+  if (decoded.kind === "fault") throw bad(`the body is not JSON: ${decoded.why}`);
+  if (decoded.encoding === "UTF-8") return decoded.text;
+  throw bad(`the body is not JSON: it is ${decoded.encoding}, and JSON is sent as UTF-8`);
+}

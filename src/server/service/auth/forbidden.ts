@@ -1,0 +1,107 @@
+/**
+ * @module
+ * The detail of a FORBIDDEN response: the missing permission, and the first key or range that needs it. It never names the
+ * keys of a lease, which the token may not be allowed to see.
+ */
+
+import { isUtf8 } from "node:buffer";
+import { quoted } from "../../../base/errors/secret.ts";
+import type { Operation } from "../../../kv/command.ts";
+import { type Asked, isAllowed, type Rights, rangeOfKey } from "../../../kv/permission.ts";
+import { compareBytes } from "../../../kv/rows/keys.ts";
+import { type KeyRange, rangeOfPrefix, type Transaction, type TransactionOperation } from "../../../kv/transaction.ts";
+import type { Grant } from "./token-table.ts";
+
+const keyCharsMax = 200;
+
+/** `asked` is a request that the token may not make. */
+export function forbiddenDetail({ name, token }: Grant, asked: Asked): string {
+  return `the token ${JSON.stringify(name)} lacks ${missingFor(asked, token.rights)}`;
+}
+
+function missingFor(asked: Asked, rights: Rights): string {
+  switch (asked.kind) {
+    case "admin":
+    case "observe":
+      return `the ${asked.kind} permission`;
+    case "read":
+      return on("read", asked.range);
+    case "readKeys":
+      return "read permission for a key that the lease holds";
+    case "operation":
+      return missingForOperation(asked.operation, rights);
+  }
+}
+
+function missingForOperation(operation: Operation, rights: Rights): string {
+  switch (operation.kind) {
+    case "put":
+    case "delete":
+      return on("write", rangeOfKey(operation.key));
+    case "deleteRange":
+      return on("write", operation.range);
+    case "putAll": {
+      const success = operation.pairs.map(({ key }) => ({ kind: "delete", key }) as const);
+      return missingIn({ compares: [], success, failure: [] }, rights);
+    }
+    case "txn":
+      return missingIn(operation.transaction, rights);
+    case "leaseGrant":
+    case "leaseKeepAlive":
+    case "leaseRevoke":
+    case "sessionOpen":
+      return "write permission for any prefix, which leases and sessions need";
+    case "leaseExpire":
+    case "leasesExpire":
+    case "setting":
+    case "compact":
+      return "the admin permission";
+  }
+}
+
+/** Authorizes each part as a transaction of its own, so that the rules stay in `isAllowed`. */
+function missingIn({ compares, success, failure }: Transaction, rights: Rights): string {
+  const isDenied = (part: Partial<Transaction>): boolean => {
+    const transaction = { compares: [], success: [], failure: [], ...part };
+    return !isAllowed({ kind: "operation", operation: { kind: "txn", transaction } }, rights);
+  };
+  const compare = compares.find((each) => isDenied({ compares: [each] }));
+  if (compare !== undefined) return on(compare.target === "value" ? "read" : "read or write", rangeOfKey(compare.key));
+  const denied = [...success, ...failure].find((each) => isDenied({ success: [each] }));
+  if (denied === undefined) return "a permission for this transaction";
+  return denied.kind === "txn" ? missingIn(denied.transaction, rights) : neededBy(denied);
+}
+
+function neededBy(operation: Exclude<TransactionOperation, { kind: "txn" }>): string {
+  switch (operation.kind) {
+    case "put":
+    case "delete":
+      return on("write", rangeOfKey(operation.key));
+    case "deleteRange":
+      return on("write", operation.range);
+    case "get":
+      return on("read", rangeOfKey(operation.key));
+    case "range":
+      return on("read", operation.range);
+  }
+}
+
+function on(permission: string, range: KeyRange): string {
+  return `${permission} permission for ${describeRange(range)}`;
+}
+
+function describeRange({ from, to }: KeyRange): string {
+  if (to === null) return from.length === 0 ? "all keys" : `the keys from ${describeKey(from)} on`;
+  const endsAs = (other: KeyRange): boolean => other.to !== null && compareBytes(other.to, to) === 0;
+  if (endsAs(rangeOfKey(from))) return `the key ${describeKey(from)}`;
+  if (endsAs(rangeOfPrefix(from))) return `the prefix ${describeKey(from)}`;
+  return `the range from ${describeKey(from)} to ${describeKey(to)}`;
+}
+
+/** Escapes the control characters that JSON leaves as they are: the detail is printed on terminals. */
+function describeKey(key: Uint8Array): string {
+  const bytes = Buffer.from(key);
+  if (!isUtf8(bytes)) return `${quoted(bytes.toString("base64"), keyCharsMax)} (base64)`;
+  const escaped = (character: string): string => `\\u{${character.codePointAt(0)?.toString(16)}}`;
+  return quoted(bytes.toString(), keyCharsMax).replace(/[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}]/gu, escaped);
+}

@@ -1,0 +1,80 @@
+/**
+ * @module
+ * The cluster's tokens by the hashes of their secrets, as this node knows them.
+ */
+
+import { timingSafeEqual } from "node:crypto";
+import type { SettingsView } from "../../../actors/ingress/settings.ts";
+import { decode } from "../../../base/cbor/codec.ts";
+import type { Setting } from "../../../kv/setting.ts";
+import { decodeToken, type Token } from "../../../kv/token.ts";
+import type { Credential } from "./credential.ts";
+
+/** A token that a request was sent with. */
+export interface Grant {
+  readonly name: string;
+  /** `Setting.index`: tells it from an earlier or later one of that name. */
+  readonly index: number;
+  readonly token: Token;
+}
+
+export class TokenTable {
+  readonly #settings: SettingsView;
+  /** By the first bytes of their hashes; the whole is compared afterwards, in constant time. */
+  #byHash: Map<string, Grant> | undefined = undefined;
+  #version = 0;
+
+  constructor(settings: SettingsView) {
+    this.#settings = settings;
+    settings.onChange("tokens", () => {
+      this.#byHash = undefined;
+      this.#version++;
+    });
+  }
+
+  /** Undefined when there is no such token, or its end has come. */
+  grantOf(credential: Credential): Grant | undefined {
+    if (credential.found?.version !== this.#version)
+      credential.found = { version: this.#version, grant: this.#find(credential.hash) };
+    const grant = credential.found.grant as Grant | undefined;
+    return grant !== undefined && !isOver(grant.token) ? grant : undefined;
+  }
+
+  /** Whether it is still there, and its end has not come. */
+  isValid({ name, index, token }: Grant): boolean {
+    return this.#settings.get("tokens", name)?.index === index && !isOver(token);
+  }
+
+  /** Whether there is none, not even one that is over. */
+  get isEmpty(): boolean {
+    return this.#settings.list("tokens").size === 0;
+  }
+
+  /** Whether there is one that may do everything. */
+  get hasAdmin(): boolean {
+    return [...this.#table().values()].some(({ token }) => token.rights.admin && !isOver(token));
+  }
+
+  #find(hash: Buffer): Grant | undefined {
+    const grant = this.#table().get(startOf(hash));
+    return grant !== undefined && timingSafeEqual(grant.token.hash, hash) ? grant : undefined;
+  }
+
+  #table(): Map<string, Grant> {
+    this.#byHash ??= new Map([...this.#settings.list("tokens")].flatMap(entryOf));
+    return this.#byHash;
+  }
+}
+
+function entryOf([name, { index, value }]: [string, Setting]): [string, Grant][] {
+  const token = decodeToken(value, { decode });
+  return token === undefined ? [] : [[startOf(token.hash), { name, index, token }]];
+}
+
+function startOf(hash: Uint8Array): string {
+  return Buffer.from(hash.subarray(0, 12)).toString("latin1");
+}
+
+function isOver({ endsAtMs }: Token): boolean {
+  return endsAtMs !== 0 && endsAtMs <= Date.now();
+}

@@ -1,0 +1,344 @@
+/**
+ * @module
+ * The ingress actor on its thread: the listener, the edges and the clock around the step function.
+ */
+
+import type { Socket } from "node:net";
+import type { Registry } from "prom-client";
+import { ingressDefaults } from "../actors/ingress/limits.ts";
+import type { OpenView } from "../actors/ingress/outbox.ts";
+import type { IngressRequest, ReadinessCheck } from "../actors/ingress/request.ts";
+import type { SettingsView } from "../actors/ingress/settings.ts";
+import { createIngress, type Ingress, type IngressInput } from "../actors/ingress/step.ts";
+import type { Ticket } from "../actors/ingress/ticket.ts";
+import type { IngressConfig } from "../actors/protocol/config.ts";
+import type { IngressToRaft, RaftToIngress } from "../actors/protocol/ingress-raft.ts";
+import type { IngressToMain, MainToIngress } from "../actors/protocol/main-ingress.ts";
+import type { IngressToStore, StoreToIngress } from "../actors/protocol/store-ingress.ts";
+import type { Edge } from "../actors/runtime/channel.ts";
+import { monotonicMs } from "../actors/runtime/clock.ts";
+import type {
+  ActorContext,
+  AdvertisedAddresses,
+  LogFields,
+  RunningActor,
+  StartActor,
+} from "../actors/runtime/context.ts";
+import { Pump } from "../actors/runtime/mailbox.ts";
+import type { Board } from "../actors/runtime/shared-counters.ts";
+import { type HangLimits, Watchdog, type WatchedActor } from "../actors/runtime/watchdog.ts";
+import { type Address, parseAddress } from "../base/address/address.ts";
+import { StartError } from "../base/errors/balsa-error.ts";
+import type { Credentials } from "../base/tls/credentials.ts";
+import type { PortTls, TlsPort } from "../base/tls/mode.ts";
+import { NodeCallers } from "../base/tls/node-callers.ts";
+import type { StateView } from "../kv/state-view.ts";
+import { LevelStateView } from "../storage/state/level-state-view.ts";
+import type { CacheMember } from "./cache/peers.ts";
+import { ProgramLoads } from "./cache/program-loads.ts";
+import { authoritiesOf, hostOf, httpOptionsOf, limitsOf } from "./from-config.ts";
+import { HttpServer } from "./http/server.ts";
+import { fieldsWithoutSecrets, withoutSecrets } from "./service/auth/secret.ts";
+import type { Backend } from "./service/backend.ts";
+import { certificateFamily, describeTls } from "./status/certificates.ts";
+import { createMetrics } from "./status/metrics.ts";
+import { checkReadiness, describeStatus, hangDetail } from "./status/status.ts";
+import { Timers } from "./timers.ts";
+
+/** When `/livez` fails. A supervisor kills the node for that, so a slow disk gets more time than a blocked thread. */
+const livenessLimits: HangLimits = { blockedSeconds: 10, waitingSeconds: 30 };
+
+/** Opens the state of one generation for reading on this thread. */
+export type OpenStateView = (path: string, board: Board) => Promise<StateView>;
+
+/** The actor as nodes run it: it reads the state's LevelDB through a handle of its own. */
+export const startIngress: StartActor<IngressConfig> = startIngressWith((path, board) =>
+  LevelStateView.open(path, board),
+);
+
+/** Resolves once the listener is bound; rejects with a StartError when it cannot be. */
+export function startIngressWith(openStateView: OpenStateView): StartActor<IngressConfig> {
+  return async (context) => {
+    const thread = new IngressThread(context, openStateView);
+    await thread.listen();
+    return thread;
+  };
+}
+
+class IngressThread implements RunningActor, Backend {
+  readonly #context: ActorContext<IngressConfig>;
+  readonly #openStateView: OpenStateView;
+  readonly #ingress: Ingress;
+  readonly #pump: Pump<IngressInput>;
+  readonly #timers: Timers;
+  readonly #watchdog: Watchdog;
+  readonly #http: HttpServer;
+  readonly #raft: Edge<RaftToIngress, IngressToRaft>;
+  readonly #store: Edge<StoreToIngress, IngressToStore>;
+  readonly #tls: Record<TlsPort, PortTls>;
+  /** Of the first load on. */
+  #program: ProgramLoads | undefined;
+  /** Of the first scrape on: a node starts sooner without the library. */
+  #metrics: Promise<Registry> | undefined;
+  readonly #upBeforeMs: number;
+  #advertised: AdvertisedAddresses;
+  readonly #nodes: NodeCallers;
+  #view: StateView | undefined;
+  /** As the board shows it. */
+  #awaitsState = false;
+  /** Views are opened and closed one after the other. */
+  #views: Promise<void> = Promise.resolve();
+
+  constructor(context: ActorContext<IngressConfig>, openStateView: OpenStateView) {
+    const { config } = context;
+    this.#context = context;
+    this.#openStateView = openStateView;
+    this.#advertised = config.addresses;
+    this.#tls = { http: config.httpTls, peer: config.peerTls };
+    this.#upBeforeMs = Date.now() - config.startedAtMs - performance.now();
+    this.#ingress = createIngress(limitsOf(config));
+    this.#pump = new Pump((inputs) => this.#turn(inputs), { inputsPerTurnMax: ingressDefaults.inputsPerTurnMax });
+    this.#timers = new Timers(this.#ingress, this.#pump);
+    this.#watchdog = new Watchdog(context.board, livenessLimits, (hung) => {
+      if (hung.length === 0) context.supervisor.log("info", "all actors work again");
+      else context.supervisor.log("error", hangDetail(hung), { hung: hung.join() });
+    });
+    this.#nodes = new NodeCallers(authoritiesOf(config.peerTls));
+    this.#http = new HttpServer(this, httpOptionsOf(config));
+    this.#raft = context.edge<RaftToIngress, IngressToRaft>("raft");
+    this.#store = context.edge<StoreToIngress, IngressToStore>("store");
+    this.#raft.onMessages((messages) => {
+      // Among many readers it gathers, so that the question for the next ones leaves before the answers are written.
+      this.#pump.push({ kind: "raft", messages }, this.#ingress.pending > 1 ? "gathered" : "prompt");
+    });
+    this.#store.onMessages((messages) => this.#pump.push({ kind: "store", messages }, "prompt"));
+  }
+
+  async listen(): Promise<void> {
+    const { config, supervisor } = this.#context;
+    const { host, port } = listenAddress(config.addresses.httpListen);
+    try {
+      supervisor.listening(await this.#http.listen(host, port));
+    } catch (cause) {
+      this.#end();
+      throw cause;
+    }
+  }
+
+  /** Refuses what is new, lets what is pending finish for a while, settles the rest, closes. */
+  async stop(): Promise<void> {
+    const deadlineMs = performance.now() + ingressDefaults.stopGraceMs;
+    this.#pump.push({ kind: "stop", deadlineMs });
+    await this.#http.stop(ingressDefaults.stopGraceMs + 10 * ingressDefaults.tickMs);
+    this.#end();
+    await this.#views;
+    await this.#view?.close();
+    this.#view = undefined;
+  }
+
+  setAddresses(advertised: AdvertisedAddresses): void {
+    this.#advertised = advertised;
+  }
+
+  setCredentials(port: TlsPort, credentials: Credentials): void {
+    const { mode } = this.#tls[port];
+    if (mode !== "off") this.#tls[port] = { mode, credentials };
+    if (port === "http") {
+      this.#http.setCredentials(credentials);
+      return;
+    }
+    const { ca = "" } = credentials;
+    this.#http.setPeerAuthorities(ca);
+    this.#nodes.setAuthorities(ca);
+  }
+
+  #end(): void {
+    this.#timers.stop();
+    this.#watchdog.stop();
+    this.#pump.stop();
+    this.#raft.close();
+    this.#store.close();
+    this.#program?.close();
+  }
+
+  #turn(inputs: readonly IngressInput[]): void {
+    const { board } = this.#context;
+    try {
+      const appliedIndex = this.#seenIndex();
+      const isHeldBack = appliedIndex < board.get("appliedIndex");
+      const revision = board.get("revisionApplied");
+      const effects = this.#ingress.turn(inputs, { nowMs: performance.now(), appliedIndex, revision });
+      this.#showAwaiting(appliedIndex);
+      this.#raft.send(effects.toRaft);
+      this.#store.send(effects.toStore);
+      for (const { ticket, outcome, milestones } of effects.answers) ticket.onOutcome(outcome, milestones);
+      this.#http.wake();
+      // Some answers have begun a watch, and no other turn may follow.
+      this.#showAwaiting(appliedIndex);
+      if (isHeldBack && this.#seenIndex() > appliedIndex) this.#pump.push({ kind: "stateMoved" });
+      this.#timers.set();
+      if (effects.openView !== null) this.#open(effects.openView);
+    } catch (cause) {
+      this.#context.fail(cause);
+    }
+  }
+
+  /**
+   * What is applied, as far as the settings are known here: what waits for the state is judged by the tokens as of then.
+   */
+  #seenIndex(): number {
+    const { board } = this.#context;
+    const appliedIndex = board.get("appliedIndex");
+    const { settings } = this.#ingress;
+    return board.get("settingsIndex") > settings.appliedIndex
+      ? Math.min(appliedIndex, settings.appliedIndex)
+      : appliedIndex;
+  }
+
+  /**
+   * Asks the store for word of every batch while something waits for the state or watches it, and of none otherwise. What was
+   * applied after `seenIndex` was read and before the store could see the wish is looked for here, so that no batch goes
+   * unnoticed.
+   */
+  #showAwaiting(seenIndex: number): void {
+    const awaitsState = this.#ingress.awaitsState || this.#http.isWatched;
+    if (awaitsState === this.#awaitsState) return;
+    this.#awaitsState = awaitsState;
+    const { board } = this.#context;
+    board.set("stateAwaited", awaitsState ? 1 : 0);
+    if (awaitsState && this.#seenIndex() > seenIndex) this.#pump.push({ kind: "stateMoved" });
+  }
+
+  #open({ generation, path }: OpenView): void {
+    this.#views = this.#views.then(async () => {
+      try {
+        const opened = await this.#openStateView(path, this.#context.board);
+        const before = this.#view;
+        this.#view = opened;
+        await before?.close();
+        this.#pump.push({ kind: "viewOpened", generation });
+      } catch (cause) {
+        this.#context.fail(cause);
+      }
+    });
+  }
+
+  view(): StateView | undefined {
+    return this.#view;
+  }
+
+  get settings(): SettingsView {
+    return this.#ingress.settings;
+  }
+
+  nodeAt(socket: Socket): string | undefined {
+    const { members } = this.#ingress.node.leadership.configuration;
+    const hosts = Object.entries(members).map(([id, { raftAddr }]) => [id, hostOf(raftAddr)] as const);
+    return this.#nodes.idOf(socket, hosts);
+  }
+
+  revokedNodes(): readonly string[] | undefined {
+    return this.#ingress.node.leadership.configuration.revoked;
+  }
+
+  freshAtMs(): number {
+    return this.#context.board.get("freshAtMs");
+  }
+
+  sinceAppliedMs(): number {
+    return Math.max(0, monotonicMs() - this.#context.board.get("appliedAtUs") / 1000);
+  }
+
+  nowMs(): number {
+    return monotonicMs();
+  }
+
+  credentialsOf(port: TlsPort): PortTls {
+    return this.#tls[port];
+  }
+
+  members(): readonly CacheMember[] {
+    const { members } = this.#ingress.node.leadership.configuration;
+    return Object.entries(members).map(([id, { httpAddr }]) => ({ id, httpAddr }));
+  }
+
+  loadFromProgram(group: string, key: string, timeoutMs: number): Promise<Uint8Array | null> {
+    this.#program ??= new ProgramLoads(this.#context.edge<MainToIngress, IngressToMain>("main"));
+    return this.#program.load(group, key, timeoutMs);
+  }
+
+  submit(ticket: Ticket, request: IngressRequest, deadlineMs: number): void {
+    const isLoneWrite = request.kind === "write" && !this.#ingress.isWaiting;
+    this.#pump.push({ kind: "request", ticket, request, deadlineMs }, isLoneWrite ? "prompt" : "gathered");
+  }
+
+  cancel(ticket: Ticket): void {
+    this.#pump.push({ kind: "cancelled", ticket });
+  }
+
+  isStarted(): boolean {
+    return this.#ingress.isStarted;
+  }
+
+  isFounding(): boolean {
+    return this.#ingress.isFounding;
+  }
+
+  hungActors(): readonly WatchedActor[] {
+    return this.#watchdog.hung;
+  }
+
+  status(): object {
+    const { config, board } = this.#context;
+    const uptimeMs = this.#upBeforeMs + performance.now();
+    return describeStatus(config, board, this.#ingress.node, {
+      advertised: this.#advertised,
+      tls: describeTls(this.#tls),
+      uptimeMs,
+    });
+  }
+
+  readiness(): readonly ReadinessCheck[] {
+    const { config, board } = this.#context;
+    return checkReadiness(config, board, this.#ingress.node, monotonicMs());
+  }
+
+  async metrics(): Promise<{ readonly contentType: string; readonly text: string }> {
+    this.#metrics ??= this.#createMetrics();
+    const metrics = await this.#metrics;
+    return { contentType: metrics.contentType, text: await metrics.metrics() };
+  }
+
+  #createMetrics(): Promise<Registry> {
+    return createMetrics({
+      certificates: certificateFamily(() => this.#tls),
+      board: this.#context.board,
+      meter: this.#http.meter,
+      isLeader: () => this.#ingress.node.leadership.role === "leader",
+      members: () => this.#ingress.node.health,
+      pendingRequests: () => this.#ingress.pending,
+      commandsInFlight: () => this.#ingress.inFlight,
+      connections: () => this.#http.connections,
+      watches: () => this.#http.watches,
+      caches: () => this.#http.caches,
+    });
+  }
+
+  warn(message: string, fields: LogFields): void {
+    this.#context.supervisor.log("warn", withoutSecrets(message), fieldsWithoutSecrets(fields));
+  }
+
+  audit(message: string, fields: LogFields): void {
+    this.#context.supervisor.log("info", withoutSecrets(message), fieldsWithoutSecrets(fields));
+  }
+
+  fail(cause: unknown): void {
+    this.#context.fail(cause);
+  }
+}
+
+function listenAddress(text: string): Address {
+  const address = parseAddress(text);
+  if (address === null) throw new StartError(`http ${text} is not host:port`);
+  return address;
+}

@@ -1,0 +1,33 @@
+/**
+ * @module
+ * What `/metrics` says of cache groups: the counters of `GET /cache`, a group a label.
+ */
+
+import type { GroupCounts } from "../cache/group.ts";
+import type { NamedCounts } from "../cache/groups.ts";
+import type { Family } from "./family.ts";
+
+const counters: readonly (readonly [name: string, count: keyof GroupCounts, help: string])[] = [
+  ["balsa_cache_hits_total", "hits", "Reads of clients that were answered from memory"],
+  ["balsa_cache_misses_total", "misses", "Reads of clients that were not"],
+  ["balsa_cache_loads_total", "loads", "Loads by the source of the group"],
+  ["balsa_cache_deduplicated_loads_total", "deduplicatedLoads", "Reads that waited for the load of another"],
+  ["balsa_cache_load_errors_total", "loadErrors", "Loads that the source failed"],
+  ["balsa_cache_peer_loads_total", "peerLoads", "Keys that their owner gave"],
+  ["balsa_cache_peer_errors_total", "peerErrors", "Keys whose owner did not answer, and that the source gave"],
+  ["balsa_cache_evictions_total", "evictions", "Values that went to make room"],
+];
+
+const gauges: readonly (readonly [name: string, count: keyof GroupCounts, help: string])[] = [
+  ["balsa_cache_entries", "entries", "Values in memory"],
+  ["balsa_cache_bytes", "bytes", "Bytes of keys and values in memory"],
+];
+
+export function cacheFamilies(groups: () => readonly NamedCounts[]): Family[] {
+  return [...counters, ...gauges].map(([name, count, help], place) => ({
+    name,
+    help,
+    type: place < counters.length ? "counter" : "gauge",
+    collect: () => groups().map((group) => ({ labels: { group: group.name }, value: group[count] })),
+  }));
+}

@@ -1,0 +1,145 @@
+/**
+ * @module
+ * What this node says of itself: `GET /status` and the checks behind `GET /readyz`.
+ */
+
+import { listMembers } from "../../actors/ingress/members/list.ts";
+import type { NodeView } from "../../actors/ingress/parts.ts";
+import type { ReadinessCheck } from "../../actors/ingress/request.ts";
+import { spaceAlarms } from "../../actors/ingress/writes/storage-full.ts";
+import type { IngressConfig } from "../../actors/protocol/config.ts";
+import type { LeadershipChanged, StateMismatch } from "../../actors/protocol/ingress-raft.ts";
+import { voterAlarms } from "../../actors/protocol/voter-alarm.ts";
+import type { AdvertisedAddresses } from "../../actors/runtime/context.ts";
+import type { Board } from "../../actors/runtime/shared-counters.ts";
+import type { WatchedActor } from "../../actors/runtime/watchdog.ts";
+import { levelOf } from "../../raft/members/configuration.ts";
+import type { Configuration } from "../../raft/types.ts";
+import { backupAgeMs } from "./backup-age.ts";
+import { runningRepairs } from "./repairs.ts";
+
+/** How old the state of a ready node may be, unless slow ticks allow more (`IngressConfig.stateAgeMsMax`). */
+const readyAgeMs = 3_000;
+
+export function describeStatus(
+  config: IngressConfig,
+  board: Board,
+  node: Readonly<NodeView>,
+  shown: { readonly advertised: AdvertisedAddresses; readonly tls: object; readonly uptimeMs: number },
+): object {
+  const { advertised, tls, uptimeMs } = shown;
+  const { role, term, leaderId, configuration } = node.leadership;
+  const leader =
+    leaderId === null
+      ? null
+      : {
+          id: leaderId,
+          httpAddr: Object.hasOwn(configuration.members, leaderId)
+            ? (configuration.members[leaderId]?.httpAddr ?? "")
+            : "",
+        };
+  return {
+    id: config.identity.nodeId,
+    clusterId: config.identity.clusterId,
+    httpAddr: advertised.httpAdvertise,
+    raftAddr: advertised.raftAdvertise,
+    role,
+    term,
+    leader,
+    commitIndex: board.get("commitIndex"),
+    appliedIndex: board.get("appliedIndex"),
+    lastLogIndex: board.get("lastLogIndex"),
+    snapshotIndex: board.get("snapshotIndex"),
+    revision: board.get("revisionApplied"),
+    compactedRevision: board.get("compactedRevision"),
+    members: listMembers(node.leadership),
+    alarms: [...node.alarms.map(describeAlarm), ...spaceAlarms(node.space), ...voterAlarms(node.health)],
+    repairs: runningRepairs(board),
+    uptimeMs: Math.round(uptimeMs),
+    /** Left out where this node makes none by itself. */
+    backupAgeMs: backupAgeMs(board),
+    version: config.version,
+    level: levelOf(configuration),
+    tls,
+    storage: {
+      logBytes: board.get("logBytes"),
+      diskAvailableBytes: board.get("diskAvailableBytes"),
+      diskReserveBytes: board.get("diskReserveBytes"),
+      persistedIndex: board.get("persistedIndex"),
+      stateHash: board.get("stateHash"),
+      historyBytes: board.get("historyBytes"),
+      leases: board.get("leases"),
+      idempotencyKeys: board.get("sessions"),
+      writeSessions: board.get("writeSessions"),
+      incarnation: config.identity.incarnation,
+    },
+  };
+}
+
+function describeAlarm({ kind, nodes, index }: StateMismatch): object {
+  const [leader, member] = nodes;
+  const detail = `after index ${index} the state of ${member} is not that of ${leader}, which leads: one of them is wrong`;
+  return { kind, nodes, index, detail };
+}
+
+/** Why `GET /livez` fails. */
+export function hangDetail(hung: readonly WatchedActor[]): string {
+  return `these actors are hung: ${hung.join(", ")}. Check this node's disk, and restart the node`;
+}
+
+/** `nowMs` is of the clock that raft stamps `freshAtMs` with. */
+export function checkReadiness(
+  { identity, stateAgeMsMax }: Pick<IngressConfig, "identity" | "stateAgeMsMax">,
+  board: Board,
+  node: Readonly<NodeView>,
+  nowMs: number,
+): readonly ReadinessCheck[] {
+  const { leaderId, configuration, term } = node.leadership;
+  const appliedIndex = board.get("appliedIndex");
+  const freshAtMs = board.get("freshAtMs");
+  const ageMs = Math.max(0, Math.ceil(nowMs - freshAtMs));
+  return [
+    {
+      name: "leader",
+      ok: leaderId !== null,
+      detail: leaderId === null ? withoutLeader(node.leadership) : `${leaderId} leads in term ${term}`,
+    },
+    checkMember(identity.nodeId, configuration),
+    {
+      name: "state",
+      ok: node.readable,
+      detail: node.readable ? "open" : "the state is not open yet",
+    },
+    {
+      name: "applied",
+      // Its own commit index would not do: a follower that lags far behind does not know how far.
+      ok: freshAtMs > 0 && ageMs <= Math.max(readyAgeMs, stateAgeMsMax),
+      detail:
+        freshAtMs === 0
+          ? `applied up to ${appliedIndex}, and no leader has confirmed yet that this is new`
+          : `applied up to ${appliedIndex}, known to be at most ${ageMs} ms old`,
+    },
+  ];
+}
+
+function withoutLeader({ awaited = "" }: LeadershipChanged): string {
+  return awaited === ""
+    ? "no leader is known"
+    : `this node's disk lacks what it once held: it votes and follows again once ${awaited} has answered, too`;
+}
+
+/**
+ * A node that was removed still hears a leader for a while, and would serve an old state. One that is to vote and does
+ * not yet counts for nothing: whoever waits for three nodes waits for three voters.
+ */
+function checkMember(nodeId: string, { members, voters }: Configuration): ReadinessCheck {
+  const name = "member";
+  // A node that joins is confirmed to be fresh before it has applied whose member it is.
+  if (Object.keys(members).length === 0) return { name, ok: false, detail: "the members are not known yet" };
+  const own = Object.hasOwn(members, nodeId) ? members[nodeId] : undefined;
+  if (own === undefined) return { name, ok: false, detail: `${nodeId} is not among the members` };
+  if (own.standing === "voter" && !voters.includes(nodeId)) {
+    return { name, ok: false, detail: `${nodeId} is a learner still, and is to be promoted` };
+  }
+  return { name, ok: true, detail: `${nodeId} is a member` };
+}

@@ -1,0 +1,52 @@
+/**
+ * @module
+ * Turns that are due although nothing happens. While nothing waits in the actor there are none: an idle thread is not woken.
+ */
+
+import { ingressDefaults } from "../actors/ingress/limits.ts";
+import type { Ingress, IngressInput } from "../actors/ingress/step.ts";
+import type { Pump } from "../actors/runtime/mailbox.ts";
+
+export class Timers {
+  readonly #ingress: Pick<Ingress, "isWaiting" | "wakeAtMs">;
+  readonly #pump: Pick<Pump<IngressInput>, "push">;
+  #ticker: NodeJS.Timeout | undefined;
+  #waker: NodeJS.Timeout | undefined;
+  /** What `#waker` is set to; 0 for nothing. */
+  #wakeAtMs = 0;
+
+  constructor(ingress: Pick<Ingress, "isWaiting" | "wakeAtMs">, pump: Pick<Pump<IngressInput>, "push">) {
+    this.#ingress = ingress;
+    this.#pump = pump;
+  }
+
+  /** To be called after each turn. */
+  set(): void {
+    const { isWaiting, wakeAtMs } = this.#ingress;
+    if (wakeAtMs !== this.#wakeAtMs) this.#wakeAt(wakeAtMs);
+    if (isWaiting) this.#ticker ??= setInterval(() => this.#tick(), ingressDefaults.tickMs);
+  }
+
+  stop(): void {
+    clearInterval(this.#ticker);
+    clearTimeout(this.#waker);
+  }
+
+  #tick(): void {
+    this.#pump.push({ kind: "tick" });
+    if (this.#ingress.isWaiting) return;
+    clearInterval(this.#ticker);
+    this.#ticker = undefined;
+  }
+
+  #wakeAt(wakeAtMs: number): void {
+    this.#wakeAtMs = wakeAtMs;
+    clearTimeout(this.#waker);
+    if (wakeAtMs === 0) return;
+    const wake = (): void => {
+      this.#wakeAtMs = 0;
+      this.#pump.push({ kind: "woken" });
+    };
+    this.#waker = setTimeout(wake, Math.max(1, Math.ceil(wakeAtMs - performance.now())));
+  }
+}

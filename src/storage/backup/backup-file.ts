@@ -1,0 +1,241 @@
+/**
+ * @module
+ * Reads a backup file from its first byte to its last, a block at a time, and believes nothing that does not verify.
+ */
+
+import { decodeUntrusted } from "../../base/cbor/codec.ts";
+import { CodecError } from "../../base/cbor/codec-error.ts";
+import { defaultCodecLimits } from "../../base/cbor/well-formed.ts";
+import { settingNameBytesMax } from "../../kv/limits.ts";
+import { isBytes } from "../../kv/rows/bytes.ts";
+import { settingSpaceCodes } from "../../kv/rows/keys.ts";
+import { type PlainSetting, settingSpaces } from "../../kv/setting.ts";
+import {
+  type BackupHeader,
+  type BackupKey,
+  type BackupLease,
+  type BackupTotals,
+  blockHeadBytes,
+  blockKinds,
+  checksumOf,
+  firstWords,
+  formatVersions,
+  lineBytesMax,
+  payloadBytesMax,
+} from "./format.ts";
+import { type BackupFormatError, type BackupInput, type BackupStream, Source } from "./source.ts";
+
+export { BackupFormatError } from "./source.ts";
+
+const versions: readonly number[] = Object.values(formatVersions);
+
+export type BackupBlock =
+  | { readonly kind: "keys"; readonly keys: readonly BackupKey[] }
+  | { readonly kind: "leases"; readonly leases: readonly BackupLease[] }
+  | { readonly kind: "settings"; readonly settings: readonly PlainSetting[] };
+
+export class BackupFile {
+  readonly header: BackupHeader;
+  /** Undefined for a pipe. */
+  readonly bytes: number | undefined;
+  readonly #source: Source;
+
+  private constructor(source: Source, header: BackupHeader) {
+    this.#source = source;
+    this.header = header;
+    this.bytes = source.size;
+  }
+
+  /** Throws `BackupFormatError` for what does not begin as a backup, and the system's error for what cannot be read. */
+  static async open(input: BackupInput): Promise<BackupFile> {
+    const source = await Source.open(input);
+    try {
+      return new BackupFile(source, await readHeader(source));
+    } catch (cause) {
+      await source.close();
+      throw cause;
+    }
+  }
+
+  /** How many bytes have been read. */
+  get offset(): number {
+    return this.#source.offset;
+  }
+
+  /** All blocks, once. Ends with the totals only if the whole file verifies; throws `BackupFormatError` otherwise. */
+  async *blocks(): AsyncGenerator<BackupBlock, BackupTotals, void> {
+    const source = this.#source;
+    let [keys, leases] = [0, 0];
+    for (;;) {
+      const at = source.offset;
+      const digest = source.digest();
+      const { kind, payload } = await readBlock(source);
+      const refuse = (what: string): BackupFormatError => source.refusal(`is damaged: the block at byte ${at} ${what}`);
+      const list = listIn(payload, refuse);
+      if (kind === blockKinds.keys) {
+        const read = list.map((item) => keyOf(item) ?? fail(refuse("holds what is no key")));
+        keys += read.length;
+        yield { kind: "keys", keys: read };
+      } else if (kind === blockKinds.leases) {
+        const read = list.map((item) => leaseOf(item) ?? fail(refuse("holds what is no lease")));
+        leases += read.length;
+        yield { kind: "leases", leases: read };
+      } else if (kind === blockKinds.settings) {
+        yield { kind: "settings", settings: list.map((item) => settingOf(item) ?? fail(refuse("holds no setting"))) };
+      } else {
+        const [keysMeant, leasesMeant, digestMeant] = list;
+        if (keysMeant !== keys || leasesMeant !== leases)
+          throw refuse(
+            `counts ${String(keysMeant)} keys and ${String(leasesMeant)} leases, and ${keys} and ${leases} are there`,
+          );
+        if (!isBytes(digestMeant) || !digest.equals(digestMeant)) throw refuse("has another checksum of the whole");
+        if ((await source.peek(1)).byteLength > 0)
+          throw source.refusal(`is damaged: bytes follow its end at byte ${source.offset}`);
+        return { keys, leases };
+      }
+    }
+  }
+
+  async close(): Promise<void> {
+    await this.#source.close();
+  }
+}
+
+/** A backup that verifies from its first byte to its last. */
+export interface WholeBackup extends BackupHeader, BackupTotals {
+  readonly bytes: number;
+}
+
+/**
+ * Reads all of it, and hands on each block; `file` says how far it has come. Only once it resolves is the whole known to be
+ * sound. Throws as `BackupFile.open` and `blocks`.
+ */
+export async function readBackup(
+  input: BackupInput,
+  onBlock: (block: BackupBlock, file: BackupFile) => Promise<void> | void,
+): Promise<WholeBackup> {
+  const file = await BackupFile.open(input);
+  try {
+    const blocks = file.blocks();
+    for (;;) {
+      const { done, value } = await blocks.next();
+      if (done === true) return { ...file.header, ...value, bytes: file.offset };
+      await onBlock(value, file);
+    }
+  } finally {
+    await file.close();
+  }
+}
+
+/** Verifies the backup while it passes each chunk to `write`. If it throws, what was written is no backup. */
+export async function copyBackup(
+  from: BackupStream,
+  write: (chunk: Uint8Array) => Promise<void>,
+): Promise<WholeBackup> {
+  async function* read(): AsyncGenerator<Uint8Array, void, void> {
+    for await (const chunk of from.read()) {
+      await write(chunk);
+      yield chunk;
+    }
+  }
+  return await readBackup({ ...from, read }, () => undefined);
+}
+
+async function readHeader(source: Source): Promise<BackupHeader> {
+  const first = await source.peek(lineBytesMax);
+  if (first.byteLength === 0) throw source.refusal("is empty");
+  const words = Buffer.from(firstWords);
+  if (!first.subarray(0, words.byteLength).equals(words.subarray(0, first.byteLength))) {
+    const isCompressed = first[0] === 0x1f && first[1] === 0x8b;
+    throw source.refusal(`is not a backup${isCompressed ? ", but compressed: unpack it first, with gunzip" : ""}`);
+  }
+  const version = (await takeLine(source)).slice(firstWords.length);
+  if (!/^[1-9]\d{0,8}$/.test(version)) throw source.refusal("is damaged: its first line names no version");
+  if (!versions.includes(Number(version))) {
+    throw source.refusal(
+      `is a backup of format ${version}, and this version of Balsa reads formats up to ${formatVersions.withSettings}: use the version that made it, or a later one`,
+    );
+  }
+  const header = headerOf(await takeLine(source));
+  if (header === undefined) throw source.refusal("is damaged: its second line is not the header of a backup");
+  return header;
+}
+
+/** Without its end. */
+async function takeLine(source: Source): Promise<string> {
+  const found = await source.peek(lineBytesMax);
+  const end = found.indexOf("\n");
+  if (end >= 0) return (await source.take(end + 1)).toString("utf8", 0, end);
+  throw found.byteLength < lineBytesMax
+    ? source.cutOff(source.offset)
+    : source.refusal("is damaged: one of its first lines has no end");
+}
+
+function headerOf(line: string): BackupHeader | undefined {
+  let parsed: unknown;
+  try {
+    parsed = JSON.parse(line);
+  } catch {
+    return undefined;
+  }
+  if (typeof parsed !== "object" || parsed === null) return undefined;
+  const { clusterId, revision, time, appliedIndex } = parsed as Readonly<Record<string, unknown>>;
+  const isHeader =
+    typeof clusterId === "string" && typeof time === "string" && isWhole(revision) && isWhole(appliedIndex);
+  return isHeader ? { clusterId, revision, time, appliedIndex } : undefined;
+}
+
+async function readBlock(source: Source): Promise<{ readonly kind: number; readonly payload: Uint8Array }> {
+  const at = source.offset;
+  const head = await source.take(blockHeadBytes);
+  const kind = head.readUInt8(0);
+  const known: readonly number[] = Object.values(blockKinds);
+  if (!known.includes(kind)) throw source.refusal(`is damaged: no block begins at byte ${at}`);
+  const bytes = head.readUInt32BE(1);
+  if (bytes > payloadBytesMax)
+    throw source.refusal(`is damaged: the block at byte ${at} has an impossible length, ${bytes} bytes`);
+  const payload = await source.take(bytes, at);
+  if (checksumOf(kind, payload) !== head.readUInt32BE(5))
+    throw source.refusal(`is damaged: the checksum of the block at byte ${at} is wrong`);
+  return { kind, payload };
+}
+
+function listIn(payload: Uint8Array, refuse: (what: string) => BackupFormatError): readonly unknown[] {
+  try {
+    const list = decodeUntrusted(payload, defaultCodecLimits);
+    if (Array.isArray(list)) return list;
+  } catch (cause) {
+    if (!(cause instanceof CodecError)) throw cause;
+  }
+  throw refuse("holds no list");
+}
+
+function keyOf(item: unknown): BackupKey | undefined {
+  if (!Array.isArray(item) || item.length !== 6) return undefined;
+  const [key, value, ...numbers]: unknown[] = item;
+  const [createRevision = 0, modRevision = 0, version = 0, leaseId = 0] = numbers.filter(isWhole);
+  const isKey = isBytes(key) && key.byteLength > 0 && isBytes(value) && numbers.every(isWhole);
+  return isKey ? { key, value, createRevision, modRevision, version, leaseId } : undefined;
+}
+
+function leaseOf(item: unknown): BackupLease | undefined {
+  if (!Array.isArray(item) || item.length !== 3) return undefined;
+  const [leaseId, ttlMs, implicit]: unknown[] = item;
+  return isWhole(leaseId) && isWhole(ttlMs) && typeof implicit === "boolean" ? { leaseId, ttlMs, implicit } : undefined;
+}
+
+function settingOf(item: unknown): PlainSetting | undefined {
+  if (!Array.isArray(item) || item.length !== 3) return undefined;
+  const [code, name, value]: unknown[] = item;
+  const space = settingSpaces.find((each) => settingSpaceCodes[each] === code);
+  const isSetting = isBytes(name) && name.byteLength > 0 && name.byteLength <= settingNameBytesMax && isBytes(value);
+  return isSetting && space !== undefined ? { space, name, value } : undefined;
+}
+
+function isWhole(value: unknown): value is number {
+  return Number.isSafeInteger(value) && Number(value) >= 0;
+}
+
+function fail(error: Error): never {
+  throw error;
+}

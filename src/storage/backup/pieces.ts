@@ -1,0 +1,57 @@
+/**
+ * @module
+ * A moment of a state as the bytes of a backup.
+ */
+
+import type { KeyItem, StateMoment } from "../../kv/state-view.ts";
+import { BackupEncoder } from "./encoder.ts";
+import type { BackupKey } from "./format.ts";
+
+/** Read, encoded and hashed at once: what else the thread has to do waits for that. */
+const step = { rowsMax: 256, bytesMax: 64 * 1024 };
+const leasesAtOnce = 512;
+const settingsAtOnce = 64;
+const everything = { from: new Uint8Array(0), to: null };
+
+export interface BackupSource {
+  /** Of the cluster that the state belongs to. */
+  readonly clusterId: string;
+  /** Tokens are left out without it: who restores a backup is often somebody else. */
+  readonly withTokens: boolean;
+}
+
+/** The whole file, a piece at a time. */
+export async function* backupPieces(
+  moment: StateMoment,
+  { clusterId, withTokens }: BackupSource,
+): AsyncGenerator<Buffer, void, void> {
+  const settings = moment.settings().filter(({ space }) => withTokens || space !== "tokens");
+  const encoder = new BackupEncoder();
+  const { revision, appliedIndex } = moment;
+  yield encoder.head({ clusterId, revision, time: new Date().toISOString(), appliedIndex }, settings.length > 0);
+  const cursor = moment.range({ range: everything, order: "asc", revision, values: true });
+  try {
+    for (let isDone = false; !isDone; ) {
+      const { items, done } = await cursor.next(step);
+      if (items.length > 0) yield encoder.keys(items.filter(hasValue));
+      isDone = done;
+    }
+  } finally {
+    await cursor.close();
+  }
+  for (let after = 0; ; ) {
+    const leases = await moment.leases({ after, limit: leasesAtOnce });
+    const last = leases.at(-1);
+    if (last === undefined) break;
+    yield encoder.leases(leases);
+    after = last.leaseId;
+  }
+  for (let at = 0; at < settings.length; at += settingsAtOnce)
+    yield encoder.settings(settings.slice(at, at + settingsAtOnce));
+  yield encoder.end();
+}
+
+/** All do, where values were asked for. */
+function hasValue(item: KeyItem): item is BackupKey {
+  return item.value !== null;
+}

@@ -1,0 +1,143 @@
+/**
+ * @module
+ * Files that are whole or not there: what is written is synced, and so is the directory that names it.
+ *
+ * Every function here throws `StorageError` when the disk refuses; whether the bytes are there is then unknown.
+ */
+
+import { mkdir, open, readFile, rename, rm, stat } from "node:fs/promises";
+import { dirname, resolve } from "node:path";
+import { setTimeout } from "node:timers/promises";
+import { StorageError } from "../../base/errors/balsa-error.ts";
+import { isError } from "../../base/errors/caught.ts";
+
+/** Only the owner has access to what Balsa creates. The umask is left alone: it belongs to the embedding program. */
+export const privateFileMode = 0o600;
+export const privateDirectoryMode = 0o700;
+
+/** The file's text; null if there is no such file. */
+export async function readTextIfPresent(path: string): Promise<string | null> {
+  try {
+    return await readFile(path, "utf8");
+  } catch (cause) {
+    if (errorCode(cause) === "ENOENT") return null;
+    throw new StorageError(`cannot read ${path}: ${errorCode(cause)}`, { cause });
+  }
+}
+
+/** Replaces the file by `bytes`: whoever reads it, also after a crash, finds all of the old or all of the new. Durable when it resolves. */
+export async function writeFileDurably(path: string, bytes: Uint8Array): Promise<void> {
+  const temporary = `${path}.tmp`;
+  await writeSyncedFile(temporary, bytes);
+  await renameDurably(temporary, path);
+}
+
+/** Writes and syncs the file, not yet its name: follow with `renameDurably` or `syncDirectory`. */
+export async function writeSyncedFile(path: string, bytes: Uint8Array): Promise<void> {
+  await orStorageError(`cannot write ${path}`, async () => {
+    const file = await open(path, "w", privateFileMode);
+    try {
+      await file.writeFile(bytes);
+      await file.sync();
+    } finally {
+      await file.close();
+    }
+  });
+}
+
+/** Renames within one file system; the new name, and that the old one is gone, are durable when it resolves. */
+export async function renameDurably(from: string, to: string): Promise<void> {
+  await orStorageError(`cannot rename ${from} to ${to}`, () => retryWhileBusy(() => rename(from, to)));
+  await syncDirectory(dirname(to));
+  if (resolve(dirname(from)) !== resolve(dirname(to))) await syncDirectory(dirname(from));
+}
+
+/** Makes the directory and those above it that are missing, and their names durable. */
+export async function makeDirectoryDurably(path: string): Promise<void> {
+  const absolute = resolve(path);
+  const first = await orStorageError(`cannot make the directory ${absolute}`, () => makeMissing(absolute));
+  if (first === undefined) return;
+  for (let made = absolute; made.length >= first.length; made = dirname(made)) await syncDirectory(dirname(made));
+}
+
+/**
+ * Gives the outermost directory that it made; undefined when all were there. Level by level: where none can be made (below
+ * /proc), Node's own recursive form spins for ever.
+ */
+async function makeMissing(path: string): Promise<string | undefined> {
+  try {
+    return (await makeLevel(path)) ? path : undefined;
+  } catch (cause) {
+    if (errorCode(cause) !== "ENOENT" || dirname(path) === path) throw cause;
+  }
+  const first = await makeMissing(dirname(path));
+  const isMade = await makeLevel(path);
+  return first ?? (isMade ? path : undefined);
+}
+
+/** False when it is there already, perhaps made by another process meanwhile. */
+async function makeLevel(path: string): Promise<boolean> {
+  try {
+    await mkdir(path, privateDirectoryMode);
+    return true;
+  } catch (cause) {
+    const found = await stat(path).catch(() => undefined);
+    if (found?.isDirectory() === true) return false;
+    throw cause;
+  }
+}
+
+/** Removes the file or directory with all below it, when it is there; durable when it resolves. */
+export async function removeDurably(path: string): Promise<void> {
+  await orStorageError(`cannot remove ${path}`, () => retryWhileBusy(() => rm(path, { recursive: true, force: true })));
+  await syncDirectory(dirname(path));
+}
+
+/**
+ * Makes the names in a directory durable: after files in it were made, renamed or removed. Does nothing on Windows, where
+ * the sync fails with EPERM.
+ */
+export async function syncDirectory(path: string): Promise<void> {
+  if (process.platform !== "win32") await syncPath(path);
+}
+
+/** The system's code of a failed call (`ENOSPC`, `EACCES`), the error's text when it has none. */
+export function errorCode(error: unknown): string {
+  if (isError(error) && "code" in error && typeof error.code === "string") return error.code;
+  return String(error);
+}
+
+async function syncPath(path: string): Promise<void> {
+  await orStorageError(`cannot sync ${path}`, async () => {
+    const handle = await open(path, "r");
+    try {
+      await handle.sync();
+    } finally {
+      await handle.close();
+    }
+  });
+}
+
+const busyCodes: readonly string[] = ["EPERM", "EACCES", "EBUSY"];
+const busyPausesMs: readonly number[] = [10, 30, 100, 300, 1_000];
+
+/** On Windows, a rename or removal fails while another program, such as a virus scanner, has the file open. */
+async function retryWhileBusy(call: () => Promise<void>): Promise<void> {
+  for (const pauseMs of process.platform === "win32" ? busyPausesMs : []) {
+    try {
+      return await call();
+    } catch (cause) {
+      if (!busyCodes.includes(errorCode(cause))) throw cause;
+    }
+    await setTimeout(pauseMs);
+  }
+  await call();
+}
+
+async function orStorageError<Result>(what: string, call: () => Promise<Result>): Promise<Result> {
+  try {
+    return await call();
+  } catch (cause) {
+    throw new StorageError(`${what}: ${errorCode(cause)}`, { cause });
+  }
+}

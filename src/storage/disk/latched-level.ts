@@ -1,0 +1,24 @@
+/**
+ * @module
+ * A LevelDB handle for a thread that may be terminated.
+ *
+ * classic-level 3 first makes an iterator of LevelDB, then wraps it for JavaScript, and only then notes it for the end of the
+ * thread. Node.js refuses the second step to a thread that is being terminated. Nobody can close that iterator, and LevelDB
+ * aborts the process when it is closed itself (`dummy_versions_` in version_set.cc).
+ */
+
+import { Level } from "level";
+import { uninterrupted } from "../../base/async/termination-latch.ts";
+
+/** Where abstract-level has all iterators made, also those of keys. Its types leave it out. */
+interface IteratorSource {
+  _iterator(options: unknown): unknown;
+}
+
+const inherited = Level.prototype as unknown as IteratorSource;
+
+export class LatchedLevel<Key, Value> extends Level<Key, Value> implements IteratorSource {
+  _iterator(options: unknown): unknown {
+    return uninterrupted(() => inherited._iterator.call(this, options));
+  }
+}

@@ -1,0 +1,113 @@
+/**
+ * @module
+ * An exclusive lock on a directory that the kernel releases when the process ends.
+ *
+ * LevelDB's `fcntl` lock is not enough: POSIX drops it when the process closes any descriptor of the file, as a program
+ * does that copies its node's directory. `flock` belongs to one open descriptor instead, and ignores namespaces. It is
+ * taken on the directory itself, so there is no file to copy or to delete. See docs/architecture/storage.md.
+ */
+
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { closeSync, constants, fstatSync, openSync } from "node:fs";
+import { createServer } from "node:net";
+import { StartError } from "../../base/errors/balsa-error.ts";
+import { messageOf } from "../../base/errors/caught.ts";
+import { errorCode } from "./files.ts";
+
+export interface SystemLock {
+  /** Why `flock` is not held, so that exclusion is weaker. Null if it is held, or not needed. */
+  readonly weakness: string | null;
+  /** Takes effect at once. Call it only once. */
+  readonly release: () => void;
+}
+
+/** `O_EXLOCK` of macOS and the BSDs, which `fs.constants` lacks: `open` also takes an exclusive `flock`. */
+const openWithLock = 0x20;
+const bsdPlatforms: readonly string[] = ["darwin", "freebsd", "netbsd", "openbsd"];
+/** The size of `sun_path`. Some versions of Node pad a shorter abstract name and others do not. */
+const socketNameBytes = 108;
+
+/**
+ * Returns null if the directory is locked already, by any process or thread. Throws a StartError if it cannot be opened.
+ * `flockProgram` is for tests.
+ */
+export async function tryLockDirectory(path: string, flockProgram = "flock"): Promise<SystemLock | null> {
+  try {
+    if (process.platform === "linux") return await lockOnLinux(path, flockProgram);
+    if (bsdPlatforms.includes(process.platform)) return lockOnBsd(path);
+  } catch (cause) {
+    throw new StartError(`${path} cannot be locked: ${errorCode(cause)}`, { cause });
+  }
+  // On Windows, LevelDB's lock belongs to its handle, and reading the files does not release it.
+  return { weakness: process.platform === "win32" ? null : "this system has no flock", release: () => undefined };
+}
+
+function lockOnBsd(path: string): SystemLock | null {
+  try {
+    const descriptor = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK | openWithLock);
+    return { weakness: null, release: () => closeSync(descriptor) };
+  } catch (cause) {
+    if (errorCode(cause) === "EAGAIN") return null;
+    if (errorCode(cause) === "EACCES") throw cause;
+    return { weakness: `flock failed: ${errorCode(cause)}`, release: () => undefined };
+  }
+}
+
+/** Takes both locks, so that a process with the `flock` program and one without it exclude each other. */
+async function lockOnLinux(path: string, flockProgram: string): Promise<SystemLock | null> {
+  const descriptor = openSync(path, constants.O_RDONLY | constants.O_DIRECTORY);
+  const unbind = await bindSocketOf(descriptor);
+  const release = (): void => {
+    unbind?.();
+    closeSync(descriptor);
+  };
+  const outcome = unbind === null ? null : await runFlock(flockProgram, descriptor);
+  if (outcome !== null) return { ...outcome, release };
+  release();
+  return null;
+}
+
+/**
+ * Binds an abstract socket that is named after the directory's device and inode. The open descriptor keeps the inode from
+ * being reused. The name is visible within one network namespace. Returns what unbinds it; null if the name is taken.
+ */
+async function bindSocketOf(descriptor: number): Promise<(() => void) | null> {
+  const { dev, ino } = fstatSync(descriptor, { bigint: true });
+  const server = createServer((socket) => socket.destroy()).unref();
+  // `exclusive` keeps the workers of node:cluster from sharing one socket.
+  server.listen({ path: `\0balsa-directory:${dev}:${ino}:`.padEnd(socketNameBytes, "-"), exclusive: true });
+  try {
+    await once(server, "listening");
+  } catch (cause) {
+    // A sandbox may forbid Unix sockets. Then only `flock` applies.
+    return errorCode(cause) === "EADDRINUSE" ? null : () => undefined;
+  }
+  server.on("error", () => undefined); // A failed accept leaves the name bound.
+  return () => void server.close();
+}
+
+/**
+ * Node has no `flock` call. The program of util-linux or BusyBox locks the descriptor that it inherits, and exits. The
+ * lock lasts while this process keeps the descriptor open. Returns null if another descriptor has the lock.
+ */
+async function runFlock(program: string, descriptor: number): Promise<Pick<SystemLock, "weakness"> | null> {
+  try {
+    const child = spawn(program, ["-x", "-n", "3"], {
+      stdio: ["ignore", "ignore", "pipe", descriptor],
+      // The system's own first: npm puts the programs of packages at the start of PATH.
+      env: { PATH: ["/usr/bin:/bin", process.env["PATH"]].filter(Boolean).join(":") },
+    });
+    let complaint = "";
+    child.stderr?.on("data", (bytes: Buffer) => {
+      complaint += bytes.toString();
+    });
+    const [code, signal]: unknown[] = await once(child, "close");
+    if (code === 0) return { weakness: null };
+    // Both programs report a conflict with exit code 1 and no message.
+    if (code === 1 && complaint === "") return null;
+    return { weakness: `flock failed: ${complaint.trim() || String(signal ?? code)}` };
+  } catch (cause) {
+    return { weakness: `the program flock cannot be run: ${messageOf(cause)}` };
+  }
+}

@@ -1,0 +1,141 @@
+/**
+ * @module
+ * Members, their changes and snapshot metadata, as they travel between nodes (§6, Figure 13): written as
+ * positional lists, parsed field by field.
+ */
+
+import { CodecError } from "../../base/cbor/codec-error.ts";
+import type {
+  Configuration,
+  ConfigurationChange,
+  ConfigurationStep,
+  Member,
+  NodeId,
+  SnapshotMetadata,
+} from "../../raft/types.ts";
+import { addressOf, booleanOf, incarnationOf, listOf, nodeIdOf, recordOf, tupleOf, wholeOf, wordOf } from "./field.ts";
+
+/** Members of one cluster, learners included. */
+export const membersMax = 256;
+
+const stepKinds = ["addVoter", "addLearner", "remove", "update"] as const;
+const transitions = ["auto", "jointImplicit", "jointExplicit"] as const;
+const standings = ["voter", "learner"] as const;
+
+/** Parses a change as `packEntry` writes it: maps with exactly the fields of the type. */
+export function parseConfigurationChange(value: unknown): ConfigurationChange {
+  const raises = typeof value === "object" && value !== null && Object.hasOwn(value, "level");
+  const change = recordOf(value, ["steps", "transition", ...(raises ? ["level"] : [])], "change");
+  const steps = listOf(change["steps"], "steps");
+  if (steps.length > membersMax) throw new CodecError(`more than ${membersMax} steps`, 0);
+  return {
+    steps: steps.map(parseStep),
+    transition: wordOf(change["transition"], transitions, "transition"),
+    ...(raises ? { level: wholeOf(change["level"], "level") } : null),
+  };
+}
+
+function parseStep(value: unknown): ConfigurationStep {
+  const isMap = typeof value === "object" && value !== null && Object.hasOwn(value, "kind");
+  const kind = wordOf(isMap ? (value as { kind: unknown }).kind : undefined, stepKinds, "step");
+  if (kind === "remove") return parseRemoval(value as object);
+  const step = recordOf(value, ["kind", "nodeId", "member"], "step");
+  return { kind, nodeId: nodeIdOf(step.nodeId, "nodeId"), member: parseMember(step.member) };
+}
+
+function parseRemoval(value: object): ConfigurationStep {
+  const revokes = Object.hasOwn(value, "revokes");
+  const step = recordOf(value, ["kind", "nodeId", ...(revokes ? ["revokes"] : [])], "step");
+  if (revokes && step["revokes"] !== true) throw new CodecError("revokes is not true", 0);
+  return { kind: "remove", nodeId: nodeIdOf(step["nodeId"], "nodeId"), ...(revokes ? { revokes } : null) };
+}
+
+function parseMember(value: unknown): Member {
+  const member = recordOf(value, ["httpAddr", "raftAddr", "incarnation", "standing"], "member");
+  return memberOf([member.httpAddr, member.raftAddr, member.incarnation, member.standing]);
+}
+
+function memberOf(fields: readonly unknown[]): Member {
+  const [httpAddr, raftAddr, incarnation, standing] = fields;
+  return {
+    httpAddr: addressOf(httpAddr, "httpAddr"),
+    raftAddr: addressOf(raftAddr, "raftAddr"),
+    incarnation: incarnationOf(incarnation, "incarnation"),
+    standing: wordOf(standing, standings, "standing"),
+  };
+}
+
+/**
+ * `[voters, votersOutgoing, learners, learnersNext, autoLeave, [[id, httpAddr, raftAddr, incarnation, standing]]]`, and
+ * the level behind that from the second one on. The revoked ids, if there are any, follow the level.
+ */
+export function configurationToWire(configuration: Configuration): unknown {
+  const { voters, votersOutgoing, learners, learnersNext, autoLeave, members, level, revoked } = configuration;
+  const rows = Object.entries(members).map(([id, { httpAddr, raftAddr, incarnation, standing }]) => [
+    id,
+    httpAddr,
+    raftAddr,
+    incarnation,
+    standing,
+  ]);
+  const optional = level === undefined ? [] : [level, ...(revoked === undefined ? [] : [revoked])];
+  return [voters, votersOutgoing, learners, learnersNext, autoLeave, rows, ...optional];
+}
+
+/** Lists sorted and without repetition; `members` exactly those that the lists name. */
+export function configurationFromWire(value: unknown): Configuration {
+  const length = Math.min(Math.max(listOf(value, "configuration").length, 6), 8);
+  const [voters, votersOutgoing, learners, learnersNext, autoLeave, rows, level, revoked] = tupleOf(
+    value,
+    length,
+    "configuration",
+  );
+  const lists = {
+    voters: idsOf(voters, "voters"),
+    votersOutgoing: idsOf(votersOutgoing, "votersOutgoing"),
+    learners: idsOf(learners, "learners"),
+    learnersNext: idsOf(learnersNext, "learnersNext"),
+  };
+  const members = new Map<NodeId, Member>();
+  for (const row of listOf(rows, "members")) {
+    const [id, ...fields] = tupleOf(row, 5, "member");
+    members.set(nodeIdOf(id, "member"), memberOf(fields));
+  }
+  const named = new Set(Object.values(lists).flat());
+  const memberRows = listOf(rows, "members").length;
+  if (memberRows !== members.size || named.size !== members.size || ![...named].every((id) => members.has(id))) {
+    throw new CodecError("members are not those that the lists name", 0);
+  }
+  return {
+    ...lists,
+    autoLeave: booleanOf(autoLeave, "autoLeave"),
+    members: Object.fromEntries(members),
+    ...(length > 6 ? { level: wholeOf(level, "level") } : null),
+    ...(length > 7 ? { revoked: listOf(revoked, "revoked").map((id) => nodeIdOf(id, "revoked")) } : null),
+  };
+}
+
+export function idsOf(value: unknown, name: string): readonly NodeId[] {
+  const ids = listOf(value, name);
+  if (ids.length > membersMax) throw new CodecError(`${name} names more than ${membersMax}`, 0);
+  const parsed = ids.map((id) => nodeIdOf(id, name));
+  for (let at = 1; at < parsed.length; at += 1) {
+    if (!((parsed[at - 1] ?? "") < (parsed[at] ?? ""))) throw new CodecError(`${name} is not sorted`, 0);
+  }
+  return parsed;
+}
+
+export function snapshotToWire(snapshot: SnapshotMetadata): unknown {
+  const { lastIncludedIndex, lastIncludedTerm, lastIncludedTime, configuration } = snapshot;
+  return [lastIncludedIndex, lastIncludedTerm, lastIncludedTime, configurationToWire(configuration)];
+}
+
+export function snapshotFromWire(value: unknown): SnapshotMetadata {
+  const [lastIncludedIndex, lastIncludedTerm, lastIncludedTime, configuration] = tupleOf(value, 4, "snapshot");
+  return {
+    lastIncludedIndex: wholeOf(lastIncludedIndex, "lastIncludedIndex"),
+    lastIncludedTerm: wholeOf(lastIncludedTerm, "lastIncludedTerm"),
+    lastIncludedTime: wholeOf(lastIncludedTime, "lastIncludedTime"),
+    configuration: configurationFromWire(configuration),
+  };
+}

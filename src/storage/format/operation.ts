@@ -1,0 +1,248 @@
+/**
+ * @module
+ * The operation of a command as bytes: its opcode, and its items. Each kind has one entry here, with both directions.
+ */
+
+import type { CborWriter } from "../../base/cbor/cbor-writer.ts";
+import { assert } from "../../base/errors/assert.ts";
+import type { Condition, DueLease, KeyValue, Operation } from "../../kv/command.ts";
+import { expiredLeasesMax, keepAliveLeasesMax, leaseTtlMsMax, leaseTtlMsMin, sessionIdBytes } from "../../kv/limits.ts";
+import { keyName } from "../../kv/rows/keys.ts";
+import { CommandFormatError, type CommandReader } from "./command-reader.ts";
+import { readSettingChange, writeSettingChange } from "./setting.ts";
+import { readRange, readTransaction, writeRange, writeTransaction } from "./transaction.ts";
+
+type OperationOf<Kind> = Extract<Operation, { readonly kind: Kind }>;
+
+export interface OperationForm<Of = Operation> {
+  /** Below 32, and never given a second meaning. */
+  readonly opcode: number;
+  /** The opcode included. */
+  readonly length: number;
+  /** Both are of what follows the opcode. */
+  write(writer: CborWriter, operation: Of): void;
+  read(items: CommandReader): Of;
+}
+
+const forms: { readonly [Kind in Operation["kind"]]: OperationForm<OperationOf<Kind>> } = {
+  put: {
+    opcode: 1,
+    length: 6,
+    write: writePut,
+    read: (items) => ({
+      kind: "put",
+      key: items.key(),
+      value: items.content(),
+      leaseId: items.whole(),
+      condition: readCondition(items),
+    }),
+  },
+  delete: {
+    opcode: 2,
+    length: 4,
+    write(writer, { key, condition }) {
+      writer.writeBytes(key);
+      writeCondition(writer, condition);
+    },
+    read: (items) => ({ kind: "delete", key: items.key(), condition: readCondition(items) }),
+  },
+  putAll: {
+    opcode: 3,
+    length: 2,
+    write(writer, { pairs }) {
+      writer.writeArrayLength(2 * pairs.length);
+      for (const { key, value } of pairs) {
+        writer.writeBytes(key);
+        writer.writeBytes(value);
+      }
+    },
+    read: (items) => ({ kind: "putAll", pairs: readPairs(items) }),
+  },
+  deleteRange: {
+    opcode: 5,
+    length: 3,
+    write: (writer, { range }) => writeRange(writer, range),
+    read: (items) => ({ kind: "deleteRange", range: readRange(items) }),
+  },
+  txn: {
+    opcode: 6,
+    length: 2,
+    write: (writer, { transaction }) => writeTransaction(writer, transaction),
+    read: (items) => ({ kind: "txn", transaction: readTransaction(items) }),
+  },
+  leaseGrant: {
+    opcode: 7,
+    length: 2,
+    write: (writer, { ttlMs }) => writer.writeWhole(ttlMs),
+    read: (items) => ({ kind: "leaseGrant", ttlMs: readTtl(items) }),
+  },
+  leaseKeepAlive: {
+    opcode: 8,
+    length: 2,
+    write(writer, { leaseIds }) {
+      writer.writeArrayLength(leaseIds.length);
+      for (const leaseId of leaseIds) writer.writeWhole(leaseId);
+    },
+    read: (items) => ({ kind: "leaseKeepAlive", leaseIds: readLeaseIds(items) }),
+  },
+  leaseRevoke: {
+    opcode: 9,
+    length: 2,
+    write: (writer, { leaseId }) => writer.writeWhole(leaseId),
+    read: (items) => ({ kind: "leaseRevoke", leaseId: items.whole() }),
+  },
+  leaseExpire: {
+    opcode: 10,
+    length: 3,
+    write: writeDueLease,
+    read: (items) => ({ kind: "leaseExpire", leaseId: items.whole(), renewal: items.whole() }),
+  },
+  compact: {
+    opcode: 11,
+    length: 2,
+    write: (writer, { revision }) => writer.writeWhole(revision),
+    read: (items) => ({ kind: "compact", revision: items.whole() }),
+  },
+  sessionOpen: {
+    opcode: 12,
+    length: 2,
+    write: (writer, { sessionId }) => writer.writeBytes(sessionId),
+    read: (items) => ({ kind: "sessionOpen", sessionId: readSessionId(items) }),
+  },
+  leasesExpire: {
+    opcode: 13,
+    length: 2,
+    write(writer, { leases }) {
+      writer.writeArrayLength(2 * leases.length);
+      for (const lease of leases) writeDueLease(writer, lease);
+    },
+    read: (items) => ({ kind: "leasesExpire", leases: readDueLeases(items) }),
+  },
+  setting: {
+    opcode: 14,
+    length: 5,
+    write: writeSettingChange,
+    read: (items) => ({ kind: "setting", ...readSettingChange(items) }),
+  },
+};
+
+/** A put that grants its own lease has the time to live in place of the lease's id. */
+const putWithTtl: OperationForm<OperationOf<"put">> = {
+  opcode: 4,
+  length: 6,
+  write: writePut,
+  read: (items) => ({
+    kind: "put",
+    key: items.key(),
+    value: items.content(),
+    leaseId: 0,
+    ttlMs: readTtl(items),
+    condition: readCondition(items),
+  }),
+};
+
+const byOpcode = new Map<number, OperationForm>();
+for (const form of [...Object.values(forms), putWithTtl]) {
+  assert(form.opcode < 32 && !byOpcode.has(form.opcode), "an opcode has one meaning");
+  byOpcode.set(form.opcode, form);
+}
+
+export function formOf(operation: Operation): OperationForm {
+  return operation.kind === "put" && operation.ttlMs !== undefined ? putWithTtl : forms[operation.kind];
+}
+
+/** Throws `CommandFormatError` for one that this version does not know. */
+export function formOfOpcode(opcode: number): OperationForm {
+  const form = byOpcode.get(opcode);
+  if (form === undefined) throw new CommandFormatError(`its operation is ${opcode}`);
+  return form;
+}
+
+function writePut(writer: CborWriter, { key, value, ttlMs, leaseId, condition }: OperationOf<"put">): void {
+  writer.writeBytes(key);
+  writer.writeBytes(value);
+  writer.writeWhole(ttlMs ?? leaseId);
+  writeCondition(writer, condition);
+}
+
+function writeDueLease(writer: CborWriter, { leaseId, renewal }: DueLease): void {
+  writer.writeWhole(leaseId);
+  writer.writeWhole(renewal);
+}
+
+export function readSessionId(items: CommandReader): Uint8Array {
+  const sessionId = items.content();
+  if (sessionId.length !== sessionIdBytes) throw new CommandFormatError("its session has an id that none has");
+  return sessionId;
+}
+
+function readTtl(items: CommandReader): number {
+  const ttlMs = items.whole();
+  if (ttlMs < leaseTtlMsMin)
+    items.exceededLimit ??= `a time to live in ms: ${ttlMs}, and the minimum is ${leaseTtlMsMin}`;
+  items.checkLimit("a time to live in ms", ttlMs, leaseTtlMsMax);
+  return ttlMs;
+}
+
+function readLeaseIds(items: CommandReader): readonly number[] {
+  const length = items.list("its list of leases is not an array");
+  if (length === 0) throw new CommandFormatError("it keeps 0 leases alive");
+  items.checkLimit("leases to keep alive", length, keepAliveLeasesMax);
+  const leaseIds: number[] = [];
+  for (let left = length; left > 0; left -= 1) leaseIds.push(items.whole());
+  return leaseIds;
+}
+
+function readDueLeases(items: CommandReader): readonly DueLease[] {
+  const length = items.list("its list of due leases is not an array");
+  if (length === 0 || length % 2 !== 0) throw new CommandFormatError(`it ends ${length / 2} leases`);
+  items.checkLimit("leases to expire", length / 2, expiredLeasesMax);
+  const leases: DueLease[] = [];
+  for (let left = length; left > 0; left -= 2) {
+    const leaseId = items.whole();
+    leases.push({ leaseId, renewal: items.whole() });
+  }
+  return leases;
+}
+
+function readPairs(items: CommandReader): readonly KeyValue[] {
+  const notPairs = "its pairs are not keys and values";
+  const length = items.list(notPairs);
+  if (length === 0 || length % 2 !== 0) throw new CommandFormatError(notPairs);
+  const pairs: KeyValue[] = [];
+  const seen = new Set<string>();
+  for (let left = length; left > 0; left -= 2) {
+    const key = items.key();
+    seen.add(keyName(key));
+    pairs.push({ key, value: items.content() });
+  }
+  if (seen.size !== pairs.length) throw new CommandFormatError("it puts one key twice");
+  return pairs;
+}
+
+const conditionCodes = { none: 0, modRevision: 1, absent: 2, present: 3 } as const;
+const noCondition: Condition = { kind: "none" };
+const ifAbsent: Condition = { kind: "absent" };
+const ifPresent: Condition = { kind: "present" };
+
+function writeCondition(writer: CborWriter, condition: Condition): void {
+  writer.writeWhole(conditionCodes[condition.kind]);
+  writer.writeWhole(condition.kind === "modRevision" ? condition.revision : 0);
+}
+
+function readCondition(items: CommandReader): Condition {
+  const code = items.whole() as (typeof conditionCodes)[Condition["kind"]];
+  const revision = items.whole();
+  if (code === conditionCodes.modRevision) return { kind: "modRevision", revision };
+  if (revision !== 0) throw new CommandFormatError("its condition has a revision that it does not use");
+  switch (code) {
+    case conditionCodes.none:
+      return noCondition;
+    case conditionCodes.absent:
+      return ifAbsent;
+    case conditionCodes.present:
+      return ifPresent;
+    default:
+      throw new CommandFormatError(`its condition is ${String(code satisfies never)}`);
+  }
+}

@@ -1,0 +1,72 @@
+/**
+ * @module
+ * Restores a lost `identity.json`: the watermark beside it names its owner too, three times, with checksums.
+ *
+ * The directory stays who it was, because nothing that it has promised was in that file.
+ */
+
+import { access, readFile, realpath } from "node:fs/promises";
+import { join } from "node:path";
+import { StorageError } from "../../base/errors/balsa-error.ts";
+import {
+  type DirectoryIdentity,
+  layOut,
+  orphanIn,
+  readIdentity,
+  recoveryIn,
+  writeLostIdentity,
+} from "../directory/data-directory.ts";
+import { errorCode } from "../disk/files.ts";
+import { decodeSlot, slotBytes } from "./watermark/mark.ts";
+
+/** Who owns the directory, if `identity.json` is missing or damaged and the watermark is not; else null. Changes nothing. */
+export async function findLostIdentity(data: string): Promise<DirectoryIdentity | null> {
+  if (!(await isIdentityLost(data))) return null;
+  const root = await realpath(data);
+  const { watermarkFile } = await layOut(root, null);
+  const bytes = await readFile(watermarkFile).catch(() => Buffer.alloc(0));
+  const slots = [];
+  for (let from = 0; from < bytes.length; from += slotBytes) {
+    const slot = decodeSlot(bytes.subarray(from, from + slotBytes));
+    if (slot !== null) slots.push(slot);
+  }
+  const newest = slots.sort((one, other) => other.sequence - one.sequence)[0];
+  // How the node began counts only as long as its log is empty. Then there is nothing to save.
+  if (newest === undefined || newest.mark.last.index === 0) return null;
+  return { ...newest.identity, begin: { kind: "bootstrap" } };
+}
+
+/** Writes what `findLostIdentity` has found. False, and nothing is written, if it found nothing. */
+export async function restoreLostIdentity(data: string): Promise<boolean> {
+  const identity = await findLostIdentity(data);
+  if (identity === null) return false;
+  const root = await realpath(data);
+  const { logDirectory } = await layOut(root, null);
+  const [isLevel, isSegments] = [
+    await isThere(join(logDirectory, "CURRENT")),
+    await isThere(join(logDirectory, "segments")),
+  ];
+  // The log was being carried over, and only the lost file said which of the two counts.
+  if (isLevel && isSegments) return false;
+  await writeLostIdentity(root, identity, isLevel);
+  return true;
+}
+
+/** Whether `identity.json` is missing from a directory that holds data, or is damaged. */
+export async function isIdentityLost(data: string): Promise<boolean> {
+  const root = await realpath(data).catch(() => null);
+  if (root === null || (await isThere(join(recoveryIn(root), "identity.json")))) return false;
+  try {
+    return (await readIdentity(root)) === null && (await orphanIn(root)) !== undefined;
+  } catch (cause) {
+    // One that cannot be read may be sound, and one of a later version is.
+    return cause instanceof StorageError && !/^E[A-Z]+$/.test(errorCode(cause.cause));
+  }
+}
+
+async function isThere(path: string): Promise<boolean> {
+  return await access(path).then(
+    () => true,
+    () => false,
+  );
+}

@@ -1,0 +1,51 @@
+/**
+ * @module
+ * What is kept in memory of the log on disk: its ends, its terms, where its records lie.
+ */
+
+import { addTerm, type TermRuns, truncateTerms } from "../../../raft/log/term-runs.ts";
+import type { HardState } from "../../../raft/types.ts";
+import { type ChainLink, firstLink, type Run } from "../record.ts";
+import { type Address, RecordPlaces } from "../record-places.ts";
+import type { LogStart } from "./segment.ts";
+
+/** Changed by the one write under way; start ≤ last. */
+export interface LogImage {
+  hardState: HardState;
+  start: LogStart;
+  /** The last entry, the start when there is none. */
+  last: ChainLink;
+  terms: TermRuns;
+  places: RecordPlaces;
+}
+
+/** A log with no entries: a new one, or one whose entries are still to be read. */
+export function initialImage(
+  start: LogStart = { link: firstLink({ index: 0, term: 0, time: 0 }), snapshot: null },
+  hardState: HardState = { currentTerm: 0, votedFor: null },
+): LogImage {
+  return { hardState, start, ...emptyAfter(start.link) };
+}
+
+/** No entry is known above `link`. */
+export function emptyAfter(link: ChainLink): Pick<LogImage, "last" | "terms" | "places"> {
+  const { index, term } = link;
+  const terms: TermRuns = { startIndex: index, startTerm: term, runs: [], lastIndex: index };
+  return { last: link, terms, places: new RecordPlaces(index) };
+}
+
+/** The log ends with this record now, which follows the last one. */
+export function addRecord(image: LogImage, { firstIndex, entries, link }: Run, address: Address): void {
+  for (const [offset, [term]] of entries.entries()) addTerm(image.terms, { index: firstIndex + offset, term });
+  image.places.append(link.index, address);
+  image.last = link;
+}
+
+/** Drops what follows `link`, which ends a record or is the start. */
+export function truncateAfter(image: LogImage, link: ChainLink): void {
+  if (link.index < image.last.index) {
+    image.places.dropFrom(link.index + 1);
+    truncateTerms(image.terms, link.index + 1);
+  }
+  image.last = link;
+}

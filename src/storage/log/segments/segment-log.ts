@@ -1,0 +1,170 @@
+/**
+ * @module
+ * The log over segment files: what is written and read is chained, record to record, and verified.
+ *
+ * Nothing that is written is written over. Entries that replace others are appended, and the later ones count. So a
+ * crash leaves nothing to mend; files go as a whole, once the log starts behind them.
+ */
+
+import { assert } from "../../../base/errors/assert.ts";
+import { termAt } from "../../../raft/log/term-runs.ts";
+import type { EntryId, LogIndex } from "../../../raft/types.ts";
+import type { PackedEntry } from "../../format/entries.ts";
+import { FileWindow } from "../file-window.ts";
+import type { LogFiles } from "../log-files.ts";
+import type { LogContents, LogHead, LogOperation, LogRange, LogStorage } from "../log-storage.ts";
+import type { ChainPoint } from "../record.ts";
+import { initialImage, type LogImage } from "./log-image.ts";
+import { SegmentChange } from "./segment-change.ts";
+import { replaySegments } from "./segment-replay.ts";
+import { SegmentSet, segmentName, segmentNumberOf } from "./segment-set.ts";
+import { type SegmentSizes, SegmentWriter, segmentSizes } from "./segment-writer.ts";
+
+/** Loaded from the disk at once for a range: the last such piece is mostly for nothing. */
+const bytesPerReadMax = 256 * 1024;
+
+export class SegmentLog implements LogStorage {
+  readonly #files: LogFiles;
+  readonly #set: SegmentSet;
+  readonly #sizes: SegmentSizes;
+  #writer: SegmentWriter;
+  #image: LogImage = initialImage();
+  #writing = false;
+  /** Where the log starts as of the last durable write: what that leaves dead, no crash brings back. */
+  #durableStartIndex: LogIndex = 0;
+  /** Numbers of the segments that no longer count and are still there, ascending. */
+  #dead: number[] = [];
+
+  constructor(files: LogFiles, sizes: SegmentSizes = segmentSizes) {
+    this.#files = files;
+    this.#sizes = sizes;
+    this.#set = new SegmentSet(files);
+    this.#writer = new SegmentWriter(this.#set, sizes, false);
+  }
+
+  async open(): Promise<LogContents> {
+    const names = await this.#files.open();
+    try {
+      await this.#read(names);
+    } catch (error) {
+      this.#files.close();
+      throw error;
+    }
+    const { start, hardState, last, terms } = this.#image;
+    return {
+      hardState,
+      snapshot: start.snapshot,
+      logStart: { index: start.link.index, term: start.link.term },
+      termRuns: [...terms.runs],
+      last: { index: last.index, term: last.term },
+      lastTime: last.time,
+      bytes: this.#bytes,
+    };
+  }
+
+  get records(): number {
+    return this.#image.places.count;
+  }
+
+  kept(operations: readonly LogOperation[]): EntryId {
+    const { start, last, terms } = this.#image;
+    let index = last.index;
+    for (const operation of operations) {
+      if (operation.kind === "reset") return { index: start.link.index, term: start.link.term };
+      if (operation.kind === "append" && operation.entries.length > 0) {
+        index = Math.min(index, operation.firstIndex - 1);
+      }
+    }
+    const term = termAt(terms, index);
+    assert(term !== null, "the log knows the term of what it holds");
+    return { index, term };
+  }
+
+  async write(operations: readonly LogOperation[]): Promise<LogHead> {
+    assert(!this.#writing, "one write at a time, and none after one that failed");
+    this.#writing = true;
+    const building = new SegmentChange(this.#image, this.#set);
+    for (const operation of operations) building.apply(operation);
+    const change = building.finish();
+    if (change !== null) this.#image.places.settle(await this.#writer.write(change));
+    this.#writing = false;
+    const { last, hardState, start } = this.#image;
+    this.#durableStartIndex = start.link.index;
+    return { last: { index: last.index, term: last.term }, hardState, bytes: this.#bytes };
+  }
+
+  async read({ from, to, bytesMax }: LogRange): Promise<readonly PackedEntry[]> {
+    assert(!this.#writing, "a read begins between writes");
+    const { start, last, places } = this.#image;
+    assert(from < to && to <= last.index + 1, "only what the log holds is read");
+    if (from <= start.link.index) return [];
+    const window = new FileWindow(this.#files, {
+      bytesPerRead: Math.min(Math.max(bytesMax, 4096), bytesPerReadMax),
+      isReused: false,
+    });
+    const entries: PackedEntry[] = [];
+    let bytes = 0;
+    let previous = this.#pointBefore(places.firstOf(from));
+    while (previous.index + 1 < to) {
+      const first = previous.index + 1;
+      const run = this.#set.open(previous, this.#set.record(first, places.addressOf(first), window));
+      for (const entry of run.entries.slice(Math.max(0, from - first), to - first)) {
+        bytes += entry[3].length;
+        if (entries.length > 0 && bytes > bytesMax) return entries;
+        entries.push(entry);
+      }
+      previous = run.link;
+    }
+    return entries;
+  }
+
+  /** Removes one segment: the oldest first, so that those that are left have no gap. */
+  async sweep(): Promise<boolean> {
+    const { segments } = this.#set;
+    const first = segments.findLastIndex(({ afterIndex }) => afterIndex <= this.#durableStartIndex);
+    if (first > 0) this.#dead.push(...segments.splice(0, first).map(({ number }) => number));
+    const number = this.#dead.shift();
+    if (number === undefined) return false;
+    await this.#files.remove(segmentName(number));
+    return true;
+  }
+
+  async close(): Promise<void> {
+    await this.#writer.close();
+    this.#files.close();
+  }
+
+  /** What the entries above the start take on disk, with what was replaced among them. */
+  get #bytes(): number {
+    const from = this.#image.places.firstAddress;
+    return from === null ? 0 : this.#set.endAddress - from;
+  }
+
+  async #read(names: readonly string[]): Promise<void> {
+    const numbers = names
+      .map(segmentNumberOf)
+      .filter((number) => number !== null)
+      .sort((one, other) => one - other);
+    const { image, isTorn, lastWrite } = replaySegments(this.#set, numbers);
+    this.#image = image;
+    this.#durableStartIndex = image.start.link.index;
+    const { last, segments } = this.#set;
+    const first = segments[0]?.number ?? 0;
+    this.#dead = numbers.filter((number) => number < first);
+    this.#writer = new SegmentWriter(this.#set, this.#sizes, isTorn);
+    if (last === null || lastWrite === null) return;
+    // A process that was killed, or whose sync failed, has left it unsynced. A system forgets after a failed sync what it
+    // has not written: so the same bytes are written again.
+    const bytes = Buffer.allocUnsafeSlow(lastWrite.bytes);
+    this.#files.read(segmentName(last.number), lastWrite.position, bytes);
+    await this.#files.write(segmentName(last.number), lastWrite.position, bytes);
+  }
+
+  /** What the record that begins with `first` follows. */
+  #pointBefore(first: LogIndex): ChainPoint {
+    const { start, places } = this.#image;
+    if (first - 1 === start.link.index) return start.link;
+    const before = places.firstOf(first - 1);
+    return { index: first - 1, chainHash: this.#set.chainHashAt(before, places.addressOf(before)) };
+  }
+}

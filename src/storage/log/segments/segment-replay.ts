@@ -1,0 +1,228 @@
+/**
+ * @module
+ * What the segments on disk say, every byte of it that counts verified. Nothing is changed.
+ *
+ * What is wrong with the last write of all may be a torn one: no other was begun before it was synced. It is as if it
+ * had never been. Anything else that does not verify is damage. Whether the last write had been acknowledged is for
+ * the watermark to say.
+ */
+
+import type { StorageError } from "../../../base/errors/balsa-error.ts";
+import { compactTerms } from "../../../raft/log/term-runs.ts";
+import { FileWindow } from "../file-window.ts";
+import { type ChainLink, checksumBytes } from "../record.ts";
+import { addRecord, emptyAfter, initialImage, type LogImage, truncateAfter } from "./log-image.ts";
+import {
+  decodeSegmentHead,
+  headPrefixBytes,
+  measureSegmentHead,
+  measureWrite,
+  type OpenedWrite,
+  openWrite,
+  type SegmentHead,
+  writeHeadBytes,
+} from "./segment.ts";
+import { damaged, type Segment, type SegmentSet, segmentName } from "./segment-set.ts";
+
+/** Loaded at once. */
+const bytesPerRead = 1024 * 1024;
+
+interface FoundHead {
+  readonly number: number;
+  readonly head: SegmentHead;
+  readonly headBytes: number;
+}
+
+export interface Replayed {
+  readonly image: LogImage;
+  /** Whether something follows the last write that is none: nothing more is written to that segment. */
+  readonly isTorn: boolean;
+  /** The last write of all, which may not be synced; its segment's head when it has none. */
+  readonly lastWrite: { readonly position: number; readonly bytes: number } | null;
+}
+
+/** Reads the segments of these numbers, ascending, into `set`. Throws `StorageError`. */
+export function replaySegments(set: SegmentSet, numbers: readonly number[]): Replayed {
+  return new Replay(set).run(numbers);
+}
+
+class Replay {
+  readonly #set: SegmentSet;
+  readonly #window: FileWindow;
+  readonly #image: LogImage = initialImage();
+  /** What is known of the log begins after this entry. */
+  #known: ChainLink = this.#image.last;
+  #lastWrite: Replayed["lastWrite"] = null;
+
+  constructor(set: SegmentSet) {
+    this.#set = set;
+    this.#window = new FileWindow(set.files, { bytesPerRead, isReused: true });
+  }
+
+  run(numbers: readonly number[]): Replayed {
+    const heads = this.#headsThatCount(numbers);
+    let isTorn = false;
+    for (const [at, found] of heads.entries()) {
+      this.#begin(found);
+      const next = heads[at + 1];
+      const end = this.#readWrites(found, next?.head.previousEnd ?? null);
+      if (next === undefined) isTorn = !this.#isUnwritten(found, end);
+      else if (end !== next.head.previousEnd) throw this.#fault(found.number, end, "a write does not verify");
+    }
+    if (heads.length > 0) this.#cutToStart(heads[0]?.number ?? 0);
+    return { image: this.#image, isTorn, lastWrite: this.#lastWrite };
+  }
+
+  /** Of the newest segments without a gap, from the first on that the newest one's start does not make void. */
+  #headsThatCount(numbers: readonly number[]): readonly FoundHead[] {
+    const heads: FoundHead[] = [];
+    let startIndex = 0;
+    for (let at = numbers.length - 1; at >= 0; at -= 1) {
+      const number = numbers[at] ?? 0;
+      if (heads[0] !== undefined && number !== heads[0].number - 1) break;
+      const found = this.#readHead(number);
+      if (heads.length === 0) startIndex = found.head.start.link.index;
+      heads.unshift(found);
+      if (found.head.after.index <= startIndex) break;
+    }
+    return heads;
+  }
+
+  #readHead(number: number): FoundHead {
+    const name = segmentName(number);
+    const headBytes = measureSegmentHead(this.#window.view(name, 0, headPrefixBytes));
+    if (typeof headBytes === "string") throw damaged(`${this.#set.files.place}/${name}`, headBytes);
+    const isPossible = headBytes <= this.#set.files.size(name);
+    const head = isPossible ? decodeSegmentHead(this.#window.view(name, 0, headBytes)) : null;
+    if (head === null) throw this.#fault(number, 0, "its head does not verify");
+    return { number, head, headBytes };
+  }
+
+  #begin({ number, head, headBytes }: FoundHead): void {
+    const { last, segments } = this.#set;
+    const segment: Segment = {
+      number,
+      mark: head.mark,
+      size: this.#set.files.size(segmentName(number)),
+      address: last === null ? 0 : last.address + last.end,
+      end: headBytes,
+      afterIndex: head.after.index,
+    };
+    segments.push(segment);
+    this.#image.hardState = head.hardState;
+    this.#image.start = head.start;
+    if (last === null) this.#restartAfter(head.after);
+    else this.#goOnAfter(head.after);
+    this.#lastWrite = { position: 0, bytes: headBytes };
+  }
+
+  /** Takes in all writes that verify, one after the other, up to `to` unless null. Gives where the last one ends. */
+  #readWrites({ number, head }: FoundHead, to: number | null): number {
+    const name = segmentName(number);
+    const segment = this.#set.last;
+    if (segment === null) return 0;
+    while (segment.end !== to) {
+      const position = segment.end;
+      const bytes = measureWrite(head.mark, position, this.#window.view(name, position, writeHeadBytes));
+      if (bytes === null || position + bytes > segment.size) return position;
+      const write = openWrite(this.#window.view(name, position, bytes));
+      if (write === null) return position;
+      segment.end = position + bytes;
+      this.#apply(write, segment.address + position);
+      this.#lastWrite = { position, bytes };
+    }
+    return segment.end;
+  }
+
+  #apply({ facts, records }: OpenedWrite, address: number): void {
+    const image = this.#image;
+    if (facts !== null) {
+      image.hardState = facts.hardState ?? image.hardState;
+      image.start = facts.start ?? image.start;
+      if (facts.after !== null) this.#goOnAfter(facts.after);
+    }
+    for (const { offset, record } of records) {
+      const run = this.#set.open(image.last, record);
+      addRecord(image, run, address + offset);
+      // The link is a view of what is overwritten by the next read.
+      image.last = { ...run.link, chainHash: Buffer.from(run.link.chainHash) };
+    }
+  }
+
+  /** What was said of the entries after `link` is void. */
+  #goOnAfter(link: ChainLink): void {
+    const image = this.#image;
+    if (link.index < this.#known.index) return this.#restartAfter(link);
+    if (link.index > image.last.index) throw this.#missing(image.last.index + 1);
+    this.#checkLink(link);
+    truncateAfter(image, link);
+  }
+
+  #restartAfter(link: ChainLink): void {
+    this.#known = link;
+    Object.assign(this.#image, emptyAfter(link));
+  }
+
+  /** Is it the link that the records say? */
+  #checkLink({ index, chainHash }: ChainLink): void {
+    const { last, places } = this.#image;
+    const expected =
+      index === last.index
+        ? last.chainHash
+        : index === this.#known.index
+          ? this.#known.chainHash
+          : this.#set.chainHashAt(places.firstOf(index), places.addressOf(places.firstOf(index)));
+    const isSame = Buffer.compare(expected.subarray(0, checksumBytes), chainHash) === 0;
+    if (!isSame) throw damaged(this.#set.files.place, `what follows entry ${index} belongs to another log`);
+  }
+
+  /** Drops from memory what is below the log's start. */
+  #cutToStart(firstNumber: number): void {
+    const { start, terms, places } = this.#image;
+    const { index } = start.link;
+    if (index < this.#known.index) {
+      const missing = `${segmentName(firstNumber - 1)} is missing`;
+      throw damaged(this.#set.files.place, `${missing}, which holds entries from ${index + 1} on`);
+    }
+    this.#checkLink(start.link);
+    if (index === this.#known.index) return;
+    compactTerms(terms, index);
+    places.compact(index);
+  }
+
+  /** Is the rest of the segment as it was made? Throws when there is a later write in it: what is at `end` was synced. */
+  #isUnwritten({ number, head }: FoundHead, end: number): boolean {
+    const name = segmentName(number);
+    const size = this.#set.files.size(name);
+    let isUnwritten = true;
+    // Pieces overlap, so that each head of a write is whole in one of them.
+    for (let position = end; position < size; position += bytesPerRead - writeHeadBytes) {
+      const piece = this.#window.view(name, position, Math.min(bytesPerRead, size - position));
+      if (isZero(piece)) continue;
+      isUnwritten = false;
+      for (let at = piece.indexOf(head.mark); at >= 0; at = piece.indexOf(head.mark, at + 1)) {
+        const isLater = position + at > end && measureWrite(head.mark, position + at, piece.subarray(at)) !== null;
+        if (isLater) throw this.#fault(number, end, `a write does not verify, and one at byte ${position + at} does`);
+      }
+    }
+    return isUnwritten;
+  }
+
+  #missing(index: number): StorageError {
+    return damaged(this.#set.files.place, `entry ${index} is missing`);
+  }
+
+  #fault(number: number, position: number, fault: string): StorageError {
+    return damaged(`${this.#set.files.place}/${segmentName(number)}`, `at byte ${position}, ${fault}`);
+  }
+}
+
+const zeros = Buffer.alloc(64 * 1024);
+
+function isZero(bytes: Buffer): boolean {
+  for (let at = 0; at < bytes.length; at += zeros.length) {
+    const part = bytes.subarray(at, at + zeros.length);
+    if (!part.equals(part.length === zeros.length ? zeros : zeros.subarray(0, part.length))) return false;
+  }
+  return true;
+}

@@ -1,0 +1,206 @@
+/**
+ * @module
+ * Opens, rebuilds and replaces the state on disk. A crash at any step leaves exactly one valid generation, and no directory
+ * is replaced while it is read (docs/architecture/snapshots.md).
+ */
+
+import { readdir, realpath } from "node:fs/promises";
+import { join } from "node:path";
+import { StartError, StorageError } from "../base/errors/balsa-error.ts";
+import { isError, messageOf } from "../base/errors/caught.ts";
+import type { StateMeta } from "../kv/rows/meta.ts";
+import { type EntryId, emptyConfiguration } from "../raft/types.ts";
+import type { NodeIdentity } from "./directory/data-directory.ts";
+import { makeDirectoryDurably } from "./disk/files.ts";
+import type { SnapshotJobs } from "./snapshot/jobs.ts";
+import { restoreSnapshot } from "./snapshot/restore-snapshot.ts";
+import type { SnapshotDirectory } from "./snapshot/snapshot-directory.ts";
+import { configurationIn } from "./state/configuration-in.ts";
+import {
+  generationPath,
+  makeGeneration,
+  readCurrentGeneration,
+  removeOtherGenerations,
+  writeCurrentGeneration,
+} from "./state/generation.ts";
+import { LevelStateStorage } from "./state/level-state-storage.ts";
+import { listsOwner, readClusterId, writeClusterId } from "./state/ownership.ts";
+import { RedoFile } from "./state/redo-file.ts";
+import { verifyAndRedo, verifyState } from "./state/verify/verify.ts";
+
+const tablePattern = /\.(ldb|sst)$/;
+
+/** Main's handle on a LevelDB directory: opened before this thread's, closed after it. */
+export interface StateKeeper {
+  keep(realPath: string): Promise<void>;
+  release(realPath: string): Promise<void>;
+}
+
+export interface OpenedGeneration {
+  readonly generation: number;
+  /** Real path: the only spelling under which any handle opens it. */
+  readonly path: string;
+  readonly storage: LevelStateStorage;
+  readonly meta: StateMeta;
+}
+
+export interface OpenedState extends OpenedGeneration {
+  /** What was found damaged and left behind, a line each; empty when all was well. */
+  readonly warnings: readonly string[];
+}
+
+export class StateGenerations {
+  readonly #directory: string;
+  readonly #snapshots: SnapshotDirectory;
+  readonly #keeper: StateKeeper;
+  readonly #jobs: SnapshotJobs;
+  readonly #owner: NodeIdentity;
+
+  constructor(
+    { directory, owner }: { readonly directory: string; readonly owner: NodeIdentity },
+    snapshots: SnapshotDirectory,
+    keeper: StateKeeper,
+    jobs: SnapshotJobs,
+  ) {
+    this.#owner = owner;
+    this.#directory = directory;
+    this.#snapshots = snapshots;
+    this.#keeper = keeper;
+    this.#jobs = jobs;
+  }
+
+  /**
+   * The valid generation if it is a true prefix, whatever snapshots lie there. What they hold beyond it is in the log, or
+   * raft asks for the snapshot that the log starts after. Otherwise a new generation, from the newest snapshot that
+   * verifies and lists this directory, or empty. The log then replays what is missing.
+   *
+   * Throws a StartError, and changes nothing, if the state names another cluster.
+   */
+  async open(): Promise<OpenedState> {
+    await makeDirectoryDurably(this.#directory);
+    const warnings: string[] = [];
+    const current = await readCurrentGeneration(this.#directory);
+    const existing = current === null ? null : await this.#openExisting(current, warnings);
+    if (existing !== null) return { ...existing, warnings };
+
+    const { newest, damaged } = await this.#snapshots.newestValid(this.#jobs, ({ configuration }) =>
+      listsOwner(configuration, this.#owner),
+    );
+    warnings.push(...damaged);
+    const rebuilt =
+      newest === null
+        ? await this.#build(async () => undefined)
+        : await this.buildFrom({
+            index: newest.metadata.lastIncludedIndex,
+            term: newest.metadata.lastIncludedTerm,
+          });
+    await removeOtherGenerations(this.#directory, rebuilt.generation);
+    return { ...rebuilt, warnings };
+  }
+
+  /** The next generation, made from that snapshot file and already the valid one. The old one stays open and readable. */
+  async buildFrom(id: EntryId): Promise<OpenedGeneration> {
+    return this.#build(async (storage) => {
+      await restoreSnapshot(this.#snapshots.pathOf(id), (rows) => storage.writeSynced(rows), this.#jobs);
+    });
+  }
+
+  /** Closes the generation and removes its directory. No other thread may hold it. */
+  async retire(old: OpenedGeneration, kept: number): Promise<void> {
+    await this.close(old);
+    await removeOtherGenerations(this.#directory, kept);
+  }
+
+  async close(opened: OpenedGeneration): Promise<void> {
+    await opened.storage.close();
+    await this.#keeper.release(opened.path);
+  }
+
+  async #build(fill: (storage: LevelStateStorage) => Promise<void>): Promise<OpenedGeneration> {
+    const { generation, path } = await makeGeneration(this.#directory);
+    await this.#keeper.keep(path);
+    const storage = await LevelStateStorage.open(path);
+    await fill(storage);
+    await writeClusterId(path, this.#owner.clusterId);
+    await writeCurrentGeneration(this.#directory, generation);
+    const verification = await verifyState(storage);
+    if (verification.kind === "damaged")
+      throw new StorageError(`the state that was just made in ${path} does not verify: ${verification.reason}`);
+    return { generation, path, storage, meta: verification.meta };
+  }
+
+  async #openExisting(generation: number, warnings: string[]): Promise<OpenedGeneration | null> {
+    const directory = generationPath(this.#directory, generation);
+    await makeDirectoryDurably(directory);
+    const clusterId = await readClusterId(directory);
+    if (clusterId !== null && clusterId !== this.#owner.clusterId) {
+      throw new StartError(
+        `${this.#directory} holds the state of cluster ${clusterId}, and this node belongs to ${this.#owner.clusterId}: ` +
+          "move that folder away, and start the node again. It then rebuilds its own state",
+      );
+    }
+    await removeOtherGenerations(this.#directory, generation);
+    const path = await realpath(directory);
+    const opened = (await this.#damageOf(path)) ?? (await this.#tryOpen(path, clusterId !== null));
+    if (typeof opened !== "string") return { generation, path, ...opened };
+    warnings.push(`the state in ${path} is rebuilt from snapshot and log: ${opened}`);
+    return null;
+  }
+
+  /** Before LevelDB opens it: a table may be merged into others then, with its damage. */
+  async #damageOf(path: string): Promise<string | null> {
+    const names = await readdir(path);
+    const tables = names.filter((name) => tablePattern.test(name));
+    // LevelDB would begin a new database there, delete the tables, and keep what its journal has.
+    if (tables.length > 0 && !names.includes("CURRENT")) return "it has tables, and LevelDB's file CURRENT is missing";
+    const verdicts = await Promise.all(
+      tables.map(async (name) => ({ name, reason: await this.#jobs.inspectTable(join(path, name)) })),
+    );
+    const damaged = verdicts.find(({ reason }) => reason !== null);
+    return damaged === undefined ? null : `${damaged.name} is damaged, ${damaged.reason}`;
+  }
+
+  /** Or why it is not to be believed. Throws for whatever a new generation would meet as well, as a full disk. */
+  async #tryOpen(path: string, namesCluster: boolean): Promise<Pick<OpenedGeneration, "storage" | "meta"> | string> {
+    let storage: LevelStateStorage | null = null;
+    let reason: string;
+    try {
+      await this.#keeper.keep(path);
+      storage = await LevelStateStorage.open(path);
+      const redo = new RedoFile(path);
+      const verification = await verifyAndRedo(storage, redo).finally(() => redo.close());
+      if (verification.kind === "prefix" && (namesCluster || (await this.#adopt(path, storage))))
+        return { storage, meta: verification.meta };
+      reason =
+        verification.kind === "prefix"
+          ? "it may be another cluster's, since it does not list this node"
+          : verification.reason;
+    } catch (error) {
+      if (!isDamage(error)) {
+        await this.#giveUp(path, storage);
+        throw error;
+      }
+      reason = messageOf(error);
+    }
+    await this.#giveUp(path, storage);
+    return reason;
+  }
+
+  /** Writes the cluster id into a generation that lacks it. False, and nothing is written, if it does not list this directory. */
+  async #adopt(path: string, storage: LevelStateStorage): Promise<boolean> {
+    if (!listsOwner(configurationIn(storage) ?? emptyConfiguration, this.#owner)) return false;
+    await writeClusterId(path, this.#owner.clusterId);
+    return true;
+  }
+
+  async #giveUp(path: string, storage: LevelStateStorage | null): Promise<void> {
+    await storage?.close();
+    await this.#keeper.release(path);
+  }
+}
+
+/** LevelDB's words for it, as `Status::ToString` has them; a file of it may also be missing. */
+function isDamage(error: unknown): boolean {
+  if (/Corruption: |No such file or directory/.test(messageOf(error))) return true;
+  return isError(error) && error.cause !== undefined && isDamage(error.cause);
+}

@@ -1,0 +1,87 @@
+import { mkdtemp, rm } from "node:fs/promises";
+import { Agent } from "node:https";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { readLocalDoor } from "../../../src/cluster/host/local-access.ts";
+import { type BalsaNode, type StartOptions, startNode } from "../../../src/cluster/index.ts";
+import { exchangeJson } from "../../../src/cluster/join/http-exchange.ts";
+import { makeAuthority, makeNodeCertificate } from "../../support/certificates.ts";
+import { failureOf, until } from "../../support/until.ts";
+
+describe("a cluster that asks for tokens", function () {
+  this.timeout(60_000);
+  let directory: string;
+  const nodes = new Map<string, BalsaNode>();
+
+  beforeEach(async () => {
+    directory = await mkdtemp(join(tmpdir(), "balsa-node-token-"));
+  });
+  afterEach(async () => {
+    await Promise.all([...nodes.values()].map((node) => node.close()));
+    nodes.clear();
+    await rm(directory, { recursive: true, force: true });
+  });
+
+  async function start(id: string, options: StartOptions): Promise<BalsaNode> {
+    await nodes.get(id)?.close();
+    const node = await startNode({ id, data: join(directory, id), tokens: "required", ...options });
+    nodes.set(id, node);
+    return node;
+  }
+
+  /** Of n1, which asks for them from then on. Gives an admin's. */
+  async function closed(options: StartOptions): Promise<string> {
+    await (await start("n1", { ...options, begin: { kind: "bootstrap" }, tokens: "accepted" })).ready();
+    const { client } = nodes.get("n1") ?? expect.fail();
+    await client.put("a", "1");
+    const door = readLocalDoor(join(directory, "n1"));
+    const token = await until("a token is made", async () => {
+      const answer = await exchangeJson(
+        "POST",
+        `${door.url}/token`,
+        { name: "ops", admin: true },
+        {
+          timeoutMs: 5_000,
+          token: door.token,
+          ...(door.url.startsWith("https:") ? { agent: new Agent({ rejectUnauthorized: false }) } : {}),
+        },
+      );
+      return answer.status === 201 ? String(answer.body["token"]) : undefined;
+    });
+    await (await start("n1", options)).ready();
+    return token;
+  }
+
+  it("lets a node without a certificate in by an admin's token, and no other", async () => {
+    const nodeToken = await closed({});
+    const begin = { kind: "join", url: nodes.get("n1")?.httpUrl ?? "", learner: false } as const;
+    const refused = String(await failureOf(startNode({ id: "n2", data: join(directory, "n2"), begin })));
+    expect(refused).to.include("refuses this node").and.include("or by an admin's token (--token-file)");
+    const second = await start("n2", { begin, nodeToken });
+    await second.ready();
+    await second.client.put("a", "2");
+    // At other addresses, which it tells the cluster through its own port. n1 has moved, too, and may not have told it yet.
+    await (await start("n2", { begin, nodeToken, peers: [begin.url] })).ready();
+    const { host } = new URL(nodes.get("n2")?.httpUrl ?? "");
+    await until("n1 knows where n2 is", async () => {
+      const members = await nodes.get("n1")?.client.members.list();
+      return members?.some(({ httpAddr }) => httpAddr === host) ? true : undefined;
+    });
+  });
+
+  it("lets a node in by its certificate", async () => {
+    const authority = makeAuthority();
+    const tlsOf = (id: string): StartOptions => {
+      const { cert, key } = makeNodeCertificate(authority, id);
+      const files = { cert, key, ca: authority.cert };
+      return { tls: files, peerTls: files };
+    };
+    await closed(tlsOf("n1"));
+    const url = nodes.get("n1")?.httpUrl ?? "";
+    const second = await start("n2", { ...tlsOf("n2"), begin: { kind: "join", url, learner: false } });
+    await second.ready();
+    await second.client.put("a", "2");
+  });
+});

@@ -1,0 +1,207 @@
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import type { TlsMode } from "../../../src/base/tls/mode.ts";
+import { BalsaClient } from "../../../src/client/index.ts";
+import { type BalsaNode, type Begin, StartError, type StartOptions, startNode } from "../../../src/cluster/index.ts";
+import {
+  type MadeCertificate,
+  makeAuthority,
+  makeCertificate,
+  makeNodeCertificate,
+} from "../../support/certificates.ts";
+import { failureOf, until } from "../../support/until.ts";
+
+const ids = ["n1", "n2", "n3"] as const;
+
+/** Nodes of one cluster on this machine, each with files of its own. */
+class Site {
+  readonly directory: string;
+  readonly nodes = new Map<string, BalsaNode>();
+  /** All that a node has logged since it was started the last time. */
+  readonly lines = new Map<string, string[]>();
+  readonly authority: MadeCertificate = makeAuthority("one");
+
+  constructor(directory: string) {
+    this.directory = directory;
+  }
+
+  get urls(): readonly string[] {
+    return [...this.nodes.values()].map(({ httpUrl }) => httpUrl);
+  }
+
+  /** Gives the node `id` a certificate, by default its own, and the authorities of the others'. */
+  async issue(id: string, by: MadeCertificate, accepted: readonly MadeCertificate[], holder = id): Promise<void> {
+    await this.give(id, makeNodeCertificate(by, holder), accepted);
+  }
+
+  async give(id: string, { cert, key }: MadeCertificate, accepted: readonly MadeCertificate[]): Promise<void> {
+    await writeFile(this.#path(id, "cert"), cert);
+    await writeFile(this.#path(id, "key"), key);
+    await writeFile(this.#path(id, "ca"), accepted.map((authority) => authority.cert).join(""));
+  }
+
+  /** At the same addresses as before, if it was started before. */
+  async start(
+    id: string,
+    mode: TlsMode,
+    begin: Begin = { kind: "continue" },
+    more: StartOptions = {},
+  ): Promise<BalsaNode> {
+    const before = this.nodes.get(id);
+    await before?.close();
+    const lines: string[] = [];
+    this.lines.set(id, lines);
+    const [cert, key, ca] = [this.#path(id, "cert"), this.#path(id, "key"), this.#path(id, "ca")];
+    const node = await startNode({
+      id,
+      begin,
+      data: join(this.directory, id),
+      ...(before === undefined ? {} : { http: new URL(before.httpUrl).host, raft: before.raftAddr }),
+      ...(mode === "off" ? {} : { peerTls: { mode, cert, key, ca } }),
+      log: ({ message }) => void lines.push(message),
+      ...more,
+    });
+    this.nodes.set(id, node);
+    return node;
+  }
+
+  /** Three members. */
+  async found(mode: TlsMode): Promise<void> {
+    const [first, ...others] = ids;
+    const { httpUrl: url } = await this.start(first, mode, { kind: "bootstrap" });
+    await this.nodes.get(first)?.ready();
+    for (const id of others) {
+      const node = await this.start(id, mode, { kind: "join", url, learner: false });
+      await node.ready();
+    }
+  }
+
+  async line(id: string, text: string): Promise<string> {
+    return await until(`${id} says: ${text}`, () => this.lines.get(id)?.find((line) => line.includes(text)), 30_000);
+  }
+
+  async end(): Promise<void> {
+    await Promise.all([...this.nodes.values()].map((node) => node.close()));
+    await rm(this.directory, { recursive: true, force: true });
+  }
+
+  #path(id: string, what: string): string {
+    return join(this.directory, `${id}.${what}`);
+  }
+}
+
+/** Puts one key after the other until it is told to end; gives how many. */
+function load(client: BalsaClient): () => Promise<number> {
+  let isOver = false;
+  const puts = (async () => {
+    let count = 0;
+    for (; !isOver; count += 1) await client.put(`load/${count}`, String(count));
+    return count;
+  })();
+  puts.catch(() => undefined); // Told at the end.
+  return () => {
+    isOver = true;
+    return puts;
+  };
+}
+
+describe("a cluster whose nodes know each other by certificates", function () {
+  this.timeout(120_000);
+  let site: Site;
+
+  beforeEach(async () => {
+    site = new Site(await mkdtemp(join(tmpdir(), "balsa-peer-tls-")));
+    for (const id of ids) await site.issue(id, site.authority, [site.authority]);
+  });
+  afterEach(async () => {
+    await site.end();
+  });
+
+  it("forms, elects, and takes no node with a certificate of another authority", async () => {
+    await site.found("required");
+    for (const id of ids) {
+      for (const other of ids) {
+        if (other === id) continue;
+        expect(await site.line(id, `connected to peer ${other} at`)).to.match(/ over TLS$/);
+      }
+    }
+    const client = new BalsaClient({ endpoints: site.urls });
+    await client.put("a", "1");
+    const leader = [...site.nodes.values()].find(({ standing }) => standing.role === "leader");
+    await leader?.crash();
+    await client.put("a", "2");
+    client.close();
+
+    const stranger = makeAuthority("another");
+    await site.issue("n4", stranger, [stranger]);
+    const [url = ""] = site.urls.filter((one) => one !== leader?.httpUrl);
+    await site.start("n4", "required", { kind: "join", url, learner: false });
+    const words = "the certificate of n4 is not signed by an authority that is accepted";
+    const told = [...site.nodes.keys()]
+      .filter((id) => id !== "n4" && id !== leader?.id)
+      .map((id) => site.line(id, words));
+    await Promise.any(told);
+  });
+
+  it("goes from open to closed, node by node, without a failed request", async () => {
+    await site.found("off");
+    const client = new BalsaClient({ endpoints: site.urls });
+    const end = load(client);
+    // The way back has the same pairs of modes.
+    for (const mode of ["both", "required"] as const) {
+      for (const id of ids) await (await site.start(id, mode)).ready();
+    }
+    for (const id of ids) await site.line(id, "over TLS");
+    const count = await end();
+    expect(count).to.be.above(10);
+    let stored = 0;
+    for await (const _ of client.list({ prefix: "load/" })) stored += 1;
+    expect(stored).to.equal(count);
+    client.close();
+  });
+
+  it("takes certificates of a new authority while it runs", async () => {
+    await site.found("required");
+    const next = makeAuthority("next");
+    const { authority } = site;
+    const renewals = [
+      [authority, [authority, next]] as const,
+      [next, [authority, next]] as const,
+      [next, [next]] as const,
+    ];
+    for (const [by, accepted] of renewals) {
+      for (const id of ids) site.lines.get(id)?.splice(0);
+      for (const id of ids) await site.issue(id, by, accepted);
+      for (const id of ids) await site.line(id, "taken up anew");
+    }
+    await site.start("n1", "required");
+    for (const id of ["n2", "n3"]) await site.line(id, "connected to peer n1");
+    await site.nodes.get("n1")?.client.put("a", "1");
+  });
+
+  it("takes a node in through one whose certificate names only its host", async () => {
+    const hosts = ["localhost"];
+    await site.give("n1", makeCertificate({ name: "host", issuer: site.authority, hosts }), [site.authority]);
+    const first = await site.start("n1", "required", { kind: "bootstrap" }, { advertiseRaft: "localhost:0" });
+    await first.ready();
+    const second = await site.start("n2", "required", { kind: "join", url: first.httpUrl, learner: false });
+    await second.ready();
+    await second.client.put("a", "1");
+  });
+
+  it("warns a node whose certificate is of an authority that it does not accept itself", async () => {
+    await site.issue("n1", makeAuthority("two"), [site.authority]);
+    await site.start("n1", "required", { kind: "bootstrap" });
+    expect(site.lines.get("n1")?.join("\n")).to.include("of an authority that n1 itself does not accept");
+  });
+
+  it("does not start a node with another node's certificate", async () => {
+    await site.issue("n1", site.authority, [site.authority], "n2");
+    const failure = await failureOf(site.start("n1", "required", { kind: "bootstrap" }));
+    expect(failure).to.be.instanceOf(StartError);
+    expect(String(failure)).to.include("is that of n2: make one with the name balsa://node/n1");
+  });
+});

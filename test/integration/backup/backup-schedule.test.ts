@@ -1,0 +1,165 @@
+import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { type BackupSource, keepBackups } from "../../../src/cluster/backup/backup-schedule.ts";
+import { startNode } from "../../../src/cluster/index.ts";
+import { readBackup } from "../../../src/storage/backup/backup-file.ts";
+import { BackupEncoder } from "../../../src/storage/backup/encoder.ts";
+import { fetchJson } from "../../support/cluster/node-process.ts";
+import { until } from "../../support/until.ts";
+
+const hourMs = 3_600_000;
+const startMs = Date.UTC(2026, 0, 2, 3, 4, 5, 600);
+
+describe("backups that a node makes by itself", () => {
+  let directory = "";
+
+  beforeEach(() => {
+    directory = mkdtempSync(join(tmpdir(), "balsa-schedule-"));
+  });
+
+  afterEach(() => rmSync(directory, { recursive: true, force: true }));
+
+  interface Made {
+    /** When each was asked for, in hours from the start. */
+    readonly atHours: readonly number[];
+    readonly said: readonly string[];
+    /** When the newest was made, each time that it was told, likewise. */
+    readonly newest: readonly number[];
+  }
+
+  /** Lets so many hours pass. `fails` says which requests find no node, by their number. */
+  async function run(hours: number, keep = 3, fails: (request: number) => boolean = () => false): Promise<Made> {
+    const ending = new AbortController();
+    let nowMs = startMs;
+    const [atHours, said, newest]: [number[], string[], number[]] = [[], [], []];
+    const source: BackupSource = {
+      nodeId: "n1",
+      signal: ending.signal,
+      say: (level) => void said.push(level),
+      onNewest: (timeMs) => void newest.push((timeMs - startMs) / hourMs),
+      request: async () => {
+        atHours.push((nowMs - startMs) / hourMs);
+        if (fails(atHours.length)) throw new Error("no node answers");
+        return pieces();
+      },
+    };
+    const clock = {
+      now: () => nowMs,
+      pause: async (ms: number) => {
+        nowMs += ms;
+        if (nowMs > startMs + hours * hourMs) ending.abort();
+      },
+    };
+    await keepBackups({ directory: join(directory, "made"), everyMs: 6 * hourMs, keep }, source, clock);
+    return { atHours, said, newest };
+  }
+
+  async function* pieces(): AsyncGenerator<Uint8Array> {
+    const encoder = new BackupEncoder();
+    yield encoder.head({ clusterId: "c", revision: 1, time: "", appliedIndex: 1 });
+    yield encoder.end();
+  }
+
+  function names(): string[] {
+    return readdirSync(join(directory, "made")).sort();
+  }
+
+  it("come one after the other, and only the newest are kept", async () => {
+    const { atHours, said } = await run(25, 3);
+    expect(atHours.map(Math.round)).to.deep.equal([0, 6, 12, 18, 24]);
+    expect(new Set(said)).to.deep.equal(new Set(["info"]));
+    expect(names()).to.deep.equal([
+      "n1-20260102T150405Z.balsa",
+      "n1-20260102T210405Z.balsa",
+      "n1-20260103T030405Z.balsa",
+    ]);
+  });
+
+  it("go on where an earlier process was, and leave what is not this node's", async () => {
+    mkdirSync(join(directory, "made"));
+    const others = [
+      "n1-notes.balsa",
+      "n1-x-20200101T000000Z.balsa",
+      "n2-20200101T000000Z.balsa",
+      "n2-1.balsa.01234567.unfinished",
+    ];
+    const own = ["n1-20260102T000405Z.balsa", "n1-1.balsa.01234567.unfinished"];
+    for (const name of [...others, ...own]) writeFileSync(join(directory, "made", name), "");
+    const { atHours, newest } = await run(5, 1);
+    expect(atHours.map(Math.round)).to.deep.equal([3]);
+    expect([newest[0], newest.at(-1)].map((hour = 0) => Math.round(hour))).to.deep.equal([-3, 3]);
+    expect(names()).to.deep.equal([...others, "n1-20260102T060405Z.balsa"].sort());
+  });
+
+  it("are not held up by one from the future, which counts as old", async () => {
+    mkdirSync(join(directory, "made"));
+    writeFileSync(join(directory, "made", "n1-20990101T000000Z.balsa"), "");
+    expect((await run(7, 1)).atHours.map(Math.round)).to.deep.equal([0, 6]);
+    expect(names()).to.deep.equal(["n1-20260102T090405Z.balsa"]);
+  });
+
+  it("are tried again a minute after a failure, and none is removed for it", async () => {
+    const { atHours, said } = await run(7, 1, (request) => request === 2 || request === 3);
+    expect(atHours.map((hour) => Math.round(hour * 60))).to.deep.equal([0, 360, 361, 362]);
+    expect(said).to.deep.equal(["info", "error", "error", "info"]);
+    expect(names()).to.have.length(1);
+  });
+
+  it("are private, and an existing directory or backup that is open gets a warning", async () => {
+    await run(1);
+    const made = join(directory, "made");
+    const backup = join(made, names()[0] ?? "");
+    expect([made, backup].map((path) => statSync(path).mode & 0o777)).to.deep.equal([0o700, 0o600]);
+    expect((await run(1)).said).to.deep.equal([]);
+    chmodSync(backup, 0o640);
+    expect((await run(1)).said).to.deep.equal(["warn"]);
+    chmodSync(made, 0o755);
+    expect((await run(1)).said).to.deep.equal(["warn", "warn"]);
+  });
+
+  it("include tokens only with the option", async () => {
+    const start = { data: join(directory, "data"), begin: { kind: "bootstrap" } } as const;
+    {
+      await using node = await startNode(start);
+      await node.client.tokens.create("ci", { admin: true });
+    }
+    for (const tokens of [false, true]) {
+      const backups = { directory: join(directory, `${tokens}`), everyMs: hourMs, keep: 1, tokens };
+      await using node = await startNode({ ...start, backups });
+      await until(
+        "the first is made",
+        async () => (await fetchJson(`${node.httpUrl}/status`))["backupAgeMs"] ?? undefined,
+      );
+      const kinds: string[] = [];
+      await readBackup(
+        join(backups.directory, readdirSync(backups.directory)[0] ?? ""),
+        ({ kind }) => void kinds.push(kind),
+      );
+      expect(kinds).to.deep.equal(tokens ? ["settings"] : []);
+    }
+  });
+
+  it("show their age in status and metrics, of a node that makes any", async () => {
+    const ageIn = async (url: string): Promise<string | undefined> => {
+      const text = await (await fetch(`${url}/metrics`)).text();
+      return /^balsa_backup_age_seconds (.*)$/m.exec(text)?.[1];
+    };
+    await using without = await startNode();
+    expect(await fetchJson(`${without.httpUrl}/status`)).to.not.have.property("backupAgeMs");
+    expect(await ageIn(without.httpUrl)).to.equal(undefined);
+    const file = join(directory, "file");
+    writeFileSync(file, "");
+    await using failing = await startNode({ backups: { directory: file, everyMs: hourMs, keep: 1 } });
+    expect(await fetchJson(`${failing.httpUrl}/status`)).to.have.property("backupAgeMs", null);
+    expect(await ageIn(failing.httpUrl)).to.equal("+Inf");
+    await using node = await startNode({ backups: { directory, everyMs: hourMs, keep: 1 } });
+    const ageMs = await until("the first is made", async () => {
+      return (await fetchJson(`${node.httpUrl}/status`))["backupAgeMs"] ?? undefined;
+    });
+    expect(ageMs).to.be.within(0, 60_000);
+    expect(Number(await ageIn(node.httpUrl))).to.be.within(0, 60);
+  });
+});

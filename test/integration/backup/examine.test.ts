@@ -1,0 +1,69 @@
+import { createHash } from "node:crypto";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, truncateSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { after, before, describe, it } from "mocha";
+import { type BalsaNode, startNode } from "../../../src/cluster/index.ts";
+import { examine } from "../../../src/cluster/offline/examine.ts";
+import { failureOf } from "../../support/until.ts";
+
+function digestOf(directory: string): string {
+  const digest = createHash("sha256");
+  for (const name of readdirSync(directory, { recursive: true, encoding: "utf8" }).sort()) {
+    const path = join(directory, name);
+    digest.update(name);
+    if (statSync(path).isFile()) digest.update(readFileSync(path));
+  }
+  return digest.digest("hex");
+}
+
+describe("the examination of a data directory", function () {
+  this.timeout(60_000);
+  let parent = "";
+  let data = "";
+  let node: BalsaNode;
+
+  before(async () => {
+    parent = mkdtempSync(join(tmpdir(), "balsa-examine-"));
+    data = join(parent, "n1");
+    node = await startNode({ id: "n1", data, begin: { kind: "bootstrap" } });
+    await node.ready();
+    for (let at = 0; at < 20; at++) await node.client.put(`k${at}`, "x");
+  });
+
+  after(async () => {
+    await node.close();
+    rmSync(parent, { recursive: true });
+  });
+
+  it("is refused while a node runs on it, and where there is nothing", async function () {
+    expect(String(await failureOf(examine(join(parent, "n2"))))).to.match(/^StartError: .*n2 cannot be read/);
+    if (process.platform !== "linux") this.skip();
+    expect(String(await failureOf(examine(data)))).to.match(/^StartError: a node runs on .*n1: stop it first/);
+  });
+
+  it("finds a sound one sound, and changes nothing", async () => {
+    await node.close();
+    const digest = digestOf(data);
+    const { findings, advice } = await examine(data);
+    expect(findings.map(({ part, isDamaged }) => [part, isDamaged])).to.deep.equal([
+      ["identity", false],
+      ["log", false],
+      ["state", false],
+    ]);
+    expect(findings[2]?.text).to.match(/revision 20$/);
+    expect(advice).to.equal("nothing is wrong: start the node as it is");
+    expect(digestOf(data)).to.equal(digest);
+    expect(readdirSync(parent)).to.deep.equal(["n1"]);
+  });
+
+  it("names what is damaged, by the directory's own name", async () => {
+    truncateSync(join(data, "watermark"), 0);
+    const { findings, advice } = await examine(data);
+    const damaged = findings.filter(({ isDamaged }) => isDamaged);
+    expect(damaged.map(({ part }) => part)).to.deep.equal(["log"]);
+    expect(damaged[0]?.text).to.contain(join(data, "watermark"));
+    expect(advice).to.match(/restore a backup/);
+  });
+});

@@ -1,0 +1,149 @@
+/**
+ * @module
+ * The cache in a program's memory, in front of real nodes.
+ */
+
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { StoreCache } from "../../../src/client/cache/index.ts";
+import { BalsaClient, type Cluster, startCluster, textOf } from "../../../src/cluster/index.ts";
+import { problem, startFakeNode } from "../../support/client/fake-node.ts";
+import { until } from "../../support/until.ts";
+
+describe("a cache in front of the store", function () {
+  this.timeout(60_000); // Each starts a node, and one starts it twice.
+
+  let cluster: Cluster;
+  let cache: StoreCache<string>;
+
+  beforeEach(async () => {
+    cluster = await startCluster({ nodes: 1 });
+    cache = cacheOf(cluster.client);
+  });
+
+  afterEach(async () => {
+    cache.close();
+    await cluster.close();
+  });
+
+  function cacheOf(client: BalsaClient): StoreCache<string> {
+    return new StoreCache({ client, prefix: "p/", parse: textOf });
+  }
+
+  /** The cache keeps what it loads from then on. */
+  async function following(one: StoreCache<string>): Promise<void> {
+    await until("the cache follows the store", async () => {
+      await one.get("probe");
+      return one.counts.entries > 0 ? true : undefined;
+    });
+  }
+
+  it("loads a value once, and keeps it", async () => {
+    await cluster.client.put("p/a", "1");
+    // Its watch begins after the put, and so tells nothing of it.
+    await using later = cacheOf(cluster.client);
+    await following(later);
+    const { loads } = later.counts;
+    const values = await Promise.all(Array.from({ length: 100 }, () => later.get("a")));
+    expect(new Set(values)).to.deep.equal(new Set(["1"]));
+    expect(await later.get(new Uint8Array([0x61]))).to.equal("1");
+    expect(later.counts.loads - loads).to.equal(1);
+    expect(later.counts.deduplicatedLoads).to.equal(99);
+  });
+
+  it("hears of changes by others, deletes and new keys among them", async () => {
+    await following(cache);
+    const seen = async (value: string | undefined): Promise<void> => {
+      await until(`the cache gives ${value}`, async () => ((await cache.get("a")) === value ? true : undefined));
+    };
+    await seen(undefined);
+    await cluster.client.put("p/a", "1");
+    await seen("1");
+    await cluster.client.put("p/a", "2");
+    await seen("2");
+    await cluster.client.deleteRange({ prefix: "p/" });
+    await seen(undefined);
+  });
+
+  it("tells a value that is parsed to null from a missing one", async () => {
+    const asJson = (value: Uint8Array): unknown => JSON.parse(textOf(value));
+    await using json = new StoreCache({ client: cluster.client, prefix: "p/", parse: asJson });
+    await json.put("a", "null");
+    for (let time = 0; time < 3; time++) expect(await json.get("a")).to.equal(null);
+    expect(await json.get("b")).to.equal(undefined);
+  });
+
+  it("lets a caller go whose signal fires, and loads on for the others", async () => {
+    await cluster.node("n1").close();
+    const ending = new AbortController();
+    const hurried = cache.get("a", { signal: ending.signal });
+    const patient = cache.get("a");
+    ending.abort(new Error("no more"));
+    expect(await hurried.catch((cause: Error) => cause.message)).to.equal("no more");
+    await cluster.restart("n1");
+    expect(await patient).to.equal(undefined);
+  });
+
+  it("gives at once what was written through it", async () => {
+    await following(cache);
+    for (let value = 0; value < 50; value++) {
+      await cache.put("a", String(value));
+      expect(await cache.get("a")).to.equal(String(value));
+    }
+    await cache.delete("a");
+    expect(await cache.get("a")).to.equal(undefined);
+  });
+
+  it("never keeps an old value, however writes and reads meet", async () => {
+    const caches = [cache, cacheOf(cluster.client), cacheOf(cluster.client)];
+    await Promise.all(caches.map(following));
+    for (let value = 0; value < 200; value++) {
+      const reads = caches.map((one) => one.get("a"));
+      await cluster.client.put("p/a", String(value));
+      await Promise.all(reads);
+    }
+    for (const one of caches)
+      await until("each has the last value", async () => ((await one.get("a")) === "199" ? true : undefined));
+    for (const one of caches.slice(1)) one.close();
+  });
+
+  it("keeps nothing while it cannot hear of changes, and follows again", async () => {
+    await following(cache);
+    await cluster.client.put("p/a", "1");
+    await cluster.restart("n1");
+    await until("the cache has noticed", async () => (cache.counts.entries === 0 ? true : undefined));
+    await cluster.node("n1").ready();
+    await following(cache);
+    await cluster.client.put("p/a", "2");
+    await until("it hears of changes again", async () => ((await cache.get("a")) === "2" ? true : undefined));
+  });
+
+  it("follows nodes that know no age of a watch", async () => {
+    const node = await startFakeNode(({ path }, response) => {
+      if (path.includes("max-age")) return problem(response, 400, "BAD_REQUEST", "not-applied");
+      response.writeHead(200, { "balsa-revision": "5", etag: '"5"' });
+      if (path.startsWith("/watch")) response.flushHeaders();
+      else response.end("value");
+    });
+    await using client = new BalsaClient({ endpoints: [node.endpoint] });
+    await using old = cacheOf(client);
+    await following(old);
+    expect(await old.get("probe")).to.equal("value");
+    old.close();
+    await node.close();
+  });
+
+  it("tells what the store fails with, and keeps no failure", async () => {
+    const codeOf = (call: Promise<unknown>): Promise<unknown> =>
+      call.then(
+        () => "none",
+        (cause: { readonly code: string }) => cause.code,
+      );
+    expect(await codeOf(cache.get(""))).to.equal("BAD_REQUEST");
+    await cluster.node("n1").close();
+    expect(await codeOf(cache.get("a", { timeoutMs: 20 }))).to.equal("TIMEOUT");
+    await cluster.restart("n1");
+    await cluster.node("n1").ready();
+    expect(await cache.get("a")).to.equal(undefined);
+  });
+});

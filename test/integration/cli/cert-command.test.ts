@@ -1,0 +1,81 @@
+/**
+ * @module
+ * `balsa cert`: which files there are, who may read them, and that none is lost.
+ */
+
+import { X509Certificate } from "node:crypto";
+import { mkdtemp, readdir, readFile, rm, stat } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { type CliEnd, runCli } from "../../support/cluster/run-cli.ts";
+
+describe("balsa cert", function () {
+  this.timeout(60_000);
+  let dir = "";
+
+  beforeEach(async () => {
+    dir = await mkdtemp(join(tmpdir(), "balsa-cert-"));
+  });
+  afterEach(() => rm(dir, { recursive: true }));
+
+  const cert = (...args: string[]): Promise<CliEnd> => runCli(["cert", ...args, "--dir", dir]);
+  const read = async (file: string): Promise<X509Certificate> => new X509Certificate(await readFile(join(dir, file)));
+
+  it("makes an authority, and certificates of nodes and clients, whose keys nobody else may read", async () => {
+    const init = await cert("init");
+    expect(init.stderr).to.match(/next.* balsa cert node/);
+    const node = await cert("node", "n1", "--host", "https://N1.example:8091/", "--host", "10.0.0.1,fd00::1");
+    expect(node.stdout.toString()).to.match(/certificate=\S+node-n1\.crt key=\S+node-n1\.key until=\d{4}-\d\d-\d\d/);
+    expect((await cert("client", "ci@example.com", "--days", "7")).code).to.equal(0);
+    const files = (await readdir(dir)).toSorted();
+    expect(files).to.deep.equal(
+      ["ca", "client-ci@example.com", "node-n1"].flatMap((name) => [`${name}.crt`, `${name}.key`]),
+    );
+    for (const file of files) {
+      const { mode } = await stat(join(dir, file));
+      if (file.endsWith(".key")) expect(mode & 0o777, file).to.equal(0o600);
+    }
+    const authority = await read("ca.crt");
+    const issued = await read("node-n1.crt");
+    expect(issued.verify(authority.publicKey)).to.equal(true);
+    for (const host of ["localhost", "n1.example"]) expect(issued.checkHost(host), host).to.equal(host);
+    for (const address of ["127.0.0.1", "::1", "10.0.0.1", "fd00::1"])
+      expect(issued.checkIP(address), address).to.equal(address);
+  });
+
+  it("overwrites a certificate with --yes alone, which keeps its hosts, and never an authority", async () => {
+    await cert("init");
+    await cert("node", "n1", "--host", "n1.example");
+    const [authority, first] = [await read("ca.crt"), await read("node-n1.crt")];
+    const refused = await cert("node", "n1");
+    expect(refused).to.include({ code: 1 });
+    expect(refused.stderr).to.match(/exists, and is kept; --yes replaces it/);
+    expect((await read("node-n1.crt")).fingerprint256).to.equal(first.fingerprint256);
+    expect(await cert("node", "n1", "--yes")).to.include({ code: 0 });
+    const renewed = await read("node-n1.crt");
+    expect(renewed.fingerprint256).not.to.equal(first.fingerprint256);
+    expect(renewed.subjectAltName).to.equal(first.subjectAltName);
+    expect((await cert("init")).stderr).to.match(/exists, and is kept/);
+    expect((await read("ca.crt")).fingerprint256).to.equal(authority.fingerprint256);
+  });
+
+  it("says what to do without an authority, and what a name, a host or a number of days has to be", async () => {
+    expect(await cert("node", "n1")).to.include({ code: 1 });
+    expect((await cert("node", "n1")).stderr).to.match(/ca\.crt does not exist: balsa cert init/);
+    await cert("init");
+    for (const [args, why] of [
+      [["node", "n1", "--host", "0.0.0.0"], /every address/],
+      [["node", "a/b"], /not a node's id/],
+      [["client", "../x"], /not a client's name/],
+      [["client", "ci", "--days", "1.5"], /not a whole number/],
+      [["client", "ci", "--days", "0"], /1 to 36500 days/],
+    ] as const) {
+      const { code, stderr } = await cert(...args);
+      expect(stderr).to.match(why);
+      expect(code).to.equal(2);
+    }
+    expect(await readdir(dir)).to.have.length(2);
+  });
+});

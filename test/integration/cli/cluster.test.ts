@@ -1,0 +1,227 @@
+/**
+ * @module
+ * `balsa cluster` as a user starts, signals and continues it.
+ */
+
+import { type ChildProcess, spawn } from "node:child_process";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { freePortRow } from "../../../scripts/stage/ports.ts";
+import { binaryPath } from "../../../src/cluster/package-files.ts";
+import { makeAuthority, makeNodeCertificate } from "../../support/certificates.ts";
+import { runCli } from "../../support/cluster/run-cli.ts";
+
+/** One that runs, and all that it has printed. */
+class Running {
+  stdout = "";
+  stderr = "";
+  readonly #child: ChildProcess;
+  readonly #ended: Promise<number | null>;
+
+  constructor(args: readonly string[]) {
+    const stdio = ["ignore", "pipe", "pipe"] as const;
+    // In a process group of its own, as a shell starts it.
+    this.#child = spawn(process.execPath, [binaryPath(), "cluster", ...args], { stdio: [...stdio], detached: true });
+    this.#child.stdout?.on("data", (chunk: Buffer) => void (this.stdout += chunk.toString()));
+    this.#child.stderr?.on("data", (chunk: Buffer) => void (this.stderr += chunk.toString()));
+    this.#ended = new Promise((resolve) => {
+      this.#child.once("close", (code) => resolve(code));
+    });
+  }
+
+  /** Rejects with what it said when it ends before; the test's time limit is the limit. */
+  async until(seen: () => boolean): Promise<void> {
+    while (!seen()) {
+      if (this.#child.exitCode !== null) throw new Error(`it ended with ${this.#child.exitCode}: ${this.stderr}`);
+      await new Promise(setImmediate);
+    }
+  }
+
+  /** Of its nodes. */
+  get pids(): readonly number[] {
+    return [...this.stderr.matchAll(/started, pid (\d+)/g)].map(([, pid]) => Number(pid));
+  }
+
+  async ready(): Promise<void> {
+    await this.until(() => /^try it: /m.test(this.stdout));
+  }
+
+  signal(signal: NodeJS.Signals): void {
+    if (this.#child.exitCode === null) this.#child.kill(signal);
+  }
+
+  async end(): Promise<number | null> {
+    this.signal("SIGTERM");
+    return await this.#ended;
+  }
+
+  /** Signals until it has ended. */
+  async insist(): Promise<number | null> {
+    const insisting = setInterval(() => this.signal("SIGINT"), 50);
+    const code = await this.#ended;
+    clearInterval(insisting);
+    return code;
+  }
+
+  /** As a terminal does it under npm: to the whole group, and once more to the process itself. */
+  async pressControlC(): Promise<number | null> {
+    if (this.#child.pid !== undefined) process.kill(-this.#child.pid, "SIGINT");
+    this.signal("SIGINT");
+    return await this.#ended;
+  }
+}
+
+function isThere(pid: number): boolean {
+  try {
+    return process.kill(pid, 0);
+  } catch {
+    return false;
+  }
+}
+
+/** A killed process stands in the table until its new parent has collected it. */
+async function untilGone(pid: number): Promise<void> {
+  const deadline = performance.now() + 5_000;
+  while (isThere(pid)) {
+    if (performance.now() > deadline) throw new Error(`process ${pid} is still there`);
+    await new Promise(setImmediate);
+  }
+}
+
+describe("balsa cluster", function () {
+  this.timeout(60_000);
+  let directory = "";
+  let ports: readonly string[] = [];
+  let httpPort = 0;
+  let running: Running | undefined;
+
+  beforeEach(async () => {
+    directory = mkdtempSync(join(tmpdir(), "balsa-launcher-"));
+    await choosePorts();
+  });
+
+  afterEach(async () => {
+    await running?.insist();
+    rmSync(directory, { recursive: true, force: true });
+  });
+
+  async function choosePorts(): Promise<void> {
+    httpPort = await freePortRow(3);
+    ports = ["--http-port", String(httpPort), "--raft-port", String(await freePortRow(3))];
+  }
+
+  async function start(nodes: number, ...extra: readonly string[]): Promise<Running> {
+    running = new Running(["--nodes", String(nodes), "--data", join(directory, "data"), ...ports, ...extra]);
+    await running.ready();
+    return running;
+  }
+
+  /** Leaves the directory of a cluster that has ended, in which the key a is "kept". */
+  async function runBefore(nodes: number): Promise<void> {
+    const cluster = await start(nodes);
+    expect((await fetch(`http://127.0.0.1:${httpPort}/key/a`, { method: "PUT", body: "kept" })).status).to.equal(204);
+    expect(await cluster.end()).to.equal(0);
+  }
+
+  it("begins, names each node's lines, and ends all nodes at a signal with exit 0", async () => {
+    const cluster = await start(1);
+    expect(cluster.stdout).to.include(`cluster ready http://127.0.0.1:${httpPort}\n`);
+    expect((await fetch(`http://127.0.0.1:${httpPort}/key/a`, { method: "PUT", body: "kept" })).status).to.equal(204);
+    const [pid = 0] = cluster.pids;
+    expect(await cluster.end()).to.equal(0);
+    expect(() => process.kill(pid, 0)).to.throw("ESRCH");
+    for (const line of cluster.stderr.split("\n").filter((text) => text.includes('{"time"'))) {
+      expect(line).to.match(/^n1 \| \{"time":.*"node":"n1",.*\}$/);
+    }
+  });
+
+  it("continues with more nodes, hands its config file and SIGUSR2 on to them", async () => {
+    await runBefore(1);
+    const config = join(directory, "config.json");
+    writeFileSync(config, JSON.stringify({ "slow-request": "0", "log-format": "pretty", endpoints: "unused" }));
+    const cluster = await start(3, "--config", config);
+    expect(await (await fetch(`http://127.0.0.1:${httpPort + 2}/key/a`)).text()).to.equal("kept");
+    expect(cluster.stderr).to.match(/^n2 \| \d\d:\d\d:\d\d\.\d{3} info {2}n2 main {4}ready( |$)/m);
+    cluster.signal("SIGUSR2");
+    await cluster.until(() => cluster.stderr.match(/^n\d \|.*level debug and above/gm)?.length === 3);
+    expect(await cluster.end()).to.equal(0);
+  });
+
+  it("joins its nodes over TLS when its config file has a certificate for clients", async () => {
+    const authority = makeAuthority();
+    const { cert, key } = makeNodeCertificate(authority, "all");
+    const files = { "tls-cert": cert, "tls-key": key, "tls-ca": authority.cert };
+    const named = Object.entries(files).map(([name, text]) => {
+      writeFileSync(join(directory, name), text, { mode: 0o600 });
+      return [name, join(directory, name)] as const;
+    });
+    const config = join(directory, "tls.json");
+    writeFileSync(config, JSON.stringify(Object.fromEntries(named)));
+    running = new Running(["--nodes", "2", "--data", join(directory, "tls"), ...ports, "--config", config]);
+    await running.ready();
+    const curl = `curl --cacert ${join(directory, "tls-ca")}`;
+    expect(running.stdout).to.include(`cluster ready https://127.0.0.1:${httpPort} https://`);
+    expect(running.stdout).to.include(` && ${curl} https://127.0.0.1:${httpPort + 1}/key/a`);
+    expect(await running.end()).to.equal(0);
+  });
+
+  it("writes nothing but whole JSON objects with their node when JSON is asked for, and takes two signals for one", async () => {
+    const cluster = await start(2, "--log-format", "json");
+    expect(await cluster.pressControlC()).to.equal(0);
+    const lines = cluster.stderr.trimEnd().split("\n");
+    const parsed = lines.map((line) => JSON.parse(line) as Readonly<Record<string, unknown>>);
+    for (const line of parsed) {
+      expect(line).to.include.keys("time", "level", "node", "actor", "message");
+      expect(line["node"]).to.be.oneOf(["n1", "n2", "cluster"]);
+    }
+    const ended = parsed.filter(({ message }) => message === "closed in order").map(({ node }) => node);
+    expect(ended).to.have.members(["n1", "n2"]);
+    expect(parsed.find(({ message }) => /^started, pid \d+/.test(String(message)))).to.include({ actor: "launcher" });
+  });
+
+  it("ends all nodes at once at a later signal, also one that hangs", async () => {
+    const cluster = await start(2);
+    const [, hanging = 0] = cluster.pids;
+    process.kill(hanging, "SIGSTOP");
+    try {
+      expect(await cluster.insist()).to.equal(1);
+      await untilGone(hanging);
+    } finally {
+      if (isThere(hanging)) process.kill(hanging, "SIGKILL");
+    }
+  });
+
+  it("continues with fewer as long as they are a majority, and says what becomes of the others", async () => {
+    await runBefore(3);
+    const cluster = await start(2);
+    expect(cluster.stderr).to.match(/^balsa: n3 has begun in this directory.*counts as a member that is down/m);
+    expect(cluster.stderr).to.match(/^balsa: 2 nodes survive the loss of 0, as 1 does/m);
+    expect(await (await fetch(`http://127.0.0.1:${httpPort}/key/a`)).text()).to.equal("kept");
+    expect(await cluster.end()).to.equal(0);
+  });
+
+  it("continues at other ports, all of them changed at once", async () => {
+    await runBefore(3);
+    await choosePorts();
+    const cluster = await start(3);
+    expect(await (await fetch(`http://127.0.0.1:${httpPort + 1}/key/a`)).text()).to.equal("kept");
+    expect(await cluster.end()).to.equal(0);
+  });
+
+  it("refuses to continue with so few that they could not elect a leader", async () => {
+    const used = join(directory, "used");
+    for (const id of ["n1", "n2", "n3", "n4", "n5"]) {
+      mkdirSync(join(used, id), { recursive: true });
+      writeFileSync(join(used, id, "identity.json"), "");
+    }
+    const { code, stderr } = await runCli(["cluster", "--nodes", "2", "--data", used, ...ports]);
+    expect(code).to.equal(1);
+    expect(stderr).to.match(/^balsa: 5 nodes have begun.*2 of them are no majority.*--nodes 5.*remove n3, n4, n5.*\n$/);
+    const asJson = await runCli(["cluster", "--nodes", "2", "--data", used, "--log-format", "json", ...ports]);
+    expect(asJson.code).to.equal(1);
+    expect(JSON.parse(asJson.stderr)).to.include({ level: "error", node: "cluster" });
+  });
+});

@@ -1,0 +1,79 @@
+/**
+ * @module
+ * The completion scripts, run by the shells themselves. Shells that are not installed are skipped.
+ */
+
+import { spawnSync } from "node:child_process";
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { completionScript, type Shell } from "../../../src/cli/command/completion/completion.ts";
+import { makeProgram } from "../../../src/cli/command/program.ts";
+
+/** What each line is completed to, at its end. */
+const completed: readonly (readonly [words: readonly string[], candidates: readonly string[]])[] = [
+  [["le"], ["lease"]],
+  [["lease", "gr"], ["grant"]],
+  [
+    ["--endpoints", "a", "member", "re"],
+    ["remove", "replace"],
+  ],
+  [["get", "k", "--lev"], ["--level"]],
+  [
+    ["keys", "--level", "l"],
+    ["lease", "linearizable"],
+  ],
+  [["serve", "--log-format", "pr"], ["pretty"]],
+  [["completion", "f"], ["fish"]],
+  [["put", "lease", "gr"], []],
+];
+
+interface Asking {
+  /** So that it reads nobody's settings. */
+  readonly plain: readonly string[];
+  /** A script that prints the candidates, a line each. */
+  readonly ask: (words: readonly string[]) => string;
+}
+
+const asking: Readonly<Record<"bash" | "fish", Asking>> = {
+  bash: {
+    plain: ["--norc"],
+    ask: (words) =>
+      `COMP_WORDS=(balsa ${words.join(" ")}); COMP_CWORD=${words.length}; _balsa; printf '%s\\n' "\${COMPREPLY[@]}"`,
+  },
+  fish: {
+    plain: ["--no-config"],
+    ask: (words) => `complete -C 'balsa ${words.join(" ")}' | string replace -r '\\t.*' ''`,
+  },
+};
+
+function runShell(shell: Shell, args: readonly string[], input = ""): string | undefined {
+  const { status, stdout, stderr } = spawnSync(shell, [...args], { input, encoding: "utf8" });
+  if (status === null) return undefined;
+  expect(stderr).to.equal("");
+  return stdout;
+}
+
+describe("balsa completion", () => {
+  for (const shell of ["bash", "fish"] as const) {
+    it(`completes commands, options and their values in ${shell}`, function () {
+      const { plain, ask } = asking[shell];
+      if (runShell(shell, [...plain, "-c", "exit"]) === undefined) this.skip();
+      const script = completionScript(makeProgram({ code: 0 }), shell);
+      for (const [words, candidates] of completed) {
+        const printed = runShell(shell, [...plain, "-c", `${script}\n${ask(words)}`]) ?? "";
+        const found = printed.split("\n").filter((line) => line !== "");
+        expect(found.sort(), words.join(" ")).to.deep.equal(candidates);
+      }
+    });
+  }
+
+  it("gives zsh a script that it can read, with every command and option", function () {
+    const program = makeProgram({ code: 0 });
+    const script = completionScript(program, "zsh");
+    for (const command of program.commands) {
+      expect(script).to.include(`'${command.name()}:`);
+      for (const { long } of command.options) expect(script).to.include(`'${long}:`);
+    }
+    if (runShell("zsh", ["-f", "-n"], script) === undefined) this.skip();
+  });
+});

@@ -1,0 +1,118 @@
+/**
+ * @module
+ * `balsa lock` with real commands: what they get, how their end is handed on, and what ends them.
+ */
+
+import { expect } from "chai";
+import { after, before, describe, it } from "mocha";
+import { textOf } from "../../../src/client/support/bytes.ts";
+import { type BalsaNode, startNode } from "../../../src/cluster/index.ts";
+import { type CliEnd, runCli } from "../../support/cluster/run-cli.ts";
+
+const node = [process.execPath, "-e"];
+/** Says that it runs, and then does until it is ended; a test that fails leaves none behind for long. */
+const endless = 'process.stdout.write("runs\\n"); setTimeout(() => undefined, 20_000);';
+
+describe("balsa lock", function () {
+  this.timeout(30_000);
+  let store: BalsaNode;
+
+  before(async () => {
+    store = await startNode();
+    await store.ready();
+  });
+
+  after(() => store.close());
+
+  function lock(args: readonly string[], interruptAfterBytes = Number.POSITIVE_INFINITY): Promise<CliEnd> {
+    return runCli(["lock", ...args], { env: { BALSA_ENDPOINTS: store.httpUrl }, interruptAfterBytes });
+  }
+
+  /** Ends the lease of the one key there, and gives the key. */
+  async function revoke(prefix: string): Promise<string> {
+    const { items } = await store.client.keysPage({ prefix });
+    const key = textOf(items[0]?.key ?? new Uint8Array());
+    await store.client.leases.revoke(key.slice(prefix.length));
+    return key;
+  }
+
+  it("runs the command without a shell, says what it holds, and hands on the exit code", async () => {
+    const script = "console.log(JSON.stringify([process.argv.slice(1), process.env])); process.exitCode = 7;";
+    const end = await lock(["a b", "--", ...node, script, "--", "$(id)", "-x", "a  b"]);
+    expect(end.code).to.equal(7);
+    const [args, env] = JSON.parse(end.stdout.toString()) as [string[], Record<string, string>];
+    expect(args).to.deep.equal(["$(id)", "-x", "a  b"]);
+    expect(env["BALSA_LOCK_NAME"]).to.equal("a b");
+    expect(env["BALSA_LOCK_KEY"]).to.match(/^balsa\/lock\/a%20b\/\d+$/);
+    expect(Number(env["BALSA_LOCK_FENCE"])).to.be.above(0);
+    expect(await store.client.get(env["BALSA_LOCK_KEY"] ?? ""), "given back").to.equal(undefined);
+  });
+
+  it("exits as a shell does when a signal ended the command, or it cannot be run", async () => {
+    expect((await lock(["s", "--", ...node, "process.kill(process.pid, 'SIGKILL')"])).code).to.equal(137);
+    const missing = await lock(["s", "--", "no-such-command-here"]);
+    expect(missing).to.include({
+      code: 127,
+      stderr: 'balsa: "no-such-command-here" cannot be run: there is no such command\n',
+    });
+    expect((await lock(["s", "--", "/"])).code).to.equal(126);
+  });
+
+  it("lets one in at a time, and --wait 0 takes a free lock only", async () => {
+    const first = await store.client.lock("one");
+    const second = await lock(["one", "--wait", "0", "--", ...node, ""]);
+    expect(second.code).to.equal(1);
+    expect(second.stderr).to.match(/^balsa: TIMEOUT: the lock "one" is still held by another\n$/);
+    await first.release();
+    expect((await lock(["one", "--wait", "0", "--", ...node, ""])).code).to.equal(0);
+  });
+
+  it("hands on the signals that it gets, and gives the lock back", async () => {
+    expect((await lock(["signal", "--", ...node, endless], 1)).code).to.equal(130);
+    expect((await lock(["signal", "--wait", "0", "--", ...node, ""])).code).to.equal(0);
+  });
+
+  it("ends the command with all that it started when the lock is lost, and says so", async () => {
+    const stubborn = 'process.on("SIGTERM", () => console.log("told"));';
+    // Its parent goes at SIGTERM; it does not.
+    const script = `require("child_process").spawn(process.execPath, ["-e", ${JSON.stringify(`${stubborn}${endless}`)}], { stdio: "inherit" });`;
+    let key = "";
+    const args = ["lock", "lost", "--grace", "500ms", "--", ...node, script];
+    // The output ends only when the last process that holds it has.
+    const end = await runCli(args, {
+      env: { BALSA_ENDPOINTS: store.httpUrl },
+      onOutput: (stdout) => {
+        if (stdout === "runs\n") void revoke("balsa/lock/lost/").then((revoked) => (key = revoked));
+      },
+    });
+    expect(key).to.match(/^balsa\/lock\/lost\/\d+$/);
+    expect(end.stdout.toString()).to.equal("runs\ntold\n");
+    expect(end.code).to.equal(125);
+    expect(end.stderr).to.match(/^balsa: the lock "lost" is lost \(.+\); ending the command\n$/);
+  });
+
+  it("holds the lock until it is interrupted when there is no command", async () => {
+    const end = await lock(["held"], 1);
+    expect(end).to.include({ code: 0, stderr: "" });
+    expect(end.stdout.toString()).to.match(/^balsa\/lock\/held\/\d+\n$/);
+    expect((await lock(["held", "--wait", "0", "--", ...node, ""])).code).to.equal(0);
+  });
+
+  it("waits for a cluster that is not there yet, and says so", async () => {
+    const waiting = await runCli(["lock", "x", "--wait", "1500ms", "--endpoints", "127.0.0.1:1", "--", ...node, ""]);
+    expect(waiting.code).to.equal(1);
+    expect(waiting.stderr).to.match(/^balsa: no node answers \(http:\/\/127\.0\.0\.1:1: .*\n/);
+  });
+
+  for (const [args, says] of [
+    [["", "--", "true"], /a lock needs a name/],
+    [["a", "make", "deploy"], /the command to run goes after --: balsa lock a -- make deploy/],
+    [["a", "--ttl", "10ms", "--", "true"], /--ttl: 10 ms is too short; 1s is the least/],
+  ] as const) {
+    it(`refuses with exit 2: balsa lock ${args.join(" ")}`, async () => {
+      const { code, stderr } = await lock(args);
+      expect(stderr).to.match(says);
+      expect(code).to.equal(2);
+    });
+  }
+});

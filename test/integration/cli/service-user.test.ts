@@ -1,0 +1,75 @@
+/**
+ * @module
+ * Commands on a stopped node's directory, run by a user who can write only there and cannot read `lost+found`.
+ */
+
+import { spawnSync } from "node:child_process";
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { expect } from "chai";
+import { after, before, describe, it } from "mocha";
+import { startNode } from "../../../src/cluster/index.ts";
+
+const binary = fileURLToPath(new URL("../../../src/cli/main.js", import.meta.url));
+/** Root ignores file modes unless it drops these capabilities. */
+const unprivileged = process.getuid?.() === 0 ? ["setpriv", "--bounding-set=-dac_override,-dac_read_search"] : [];
+
+function run(command: readonly string[], env: NodeJS.ProcessEnv = {}): { status: number | null; stderr: string } {
+  const [program = "", ...args] = [...unprivileged, ...command];
+  return spawnSync(program, args, { encoding: "utf8", env: { ...process.env, ...env } });
+}
+
+describe("a service user", function () {
+  this.timeout(60_000);
+  let parent = "";
+  let data = "";
+
+  function succeeds(args: readonly string[], env?: NodeJS.ProcessEnv): void {
+    const { status, stderr } = run([process.execPath, binary, ...args, "--data", data], env);
+    expect(status, stderr).to.equal(0);
+  }
+
+  before(async function () {
+    if (run(["true"]).status !== 0) this.skip();
+    parent = mkdtempSync(join(tmpdir(), "balsa-service-"));
+    data = join(parent, "n1");
+    const first = await startNode({ id: "n1", data, begin: { kind: "bootstrap" }, tickMs: 20 });
+    await first.ready();
+    const second = await startNode({
+      id: "n2",
+      begin: { kind: "join", url: first.httpUrl, learner: true },
+      tickMs: 20,
+    });
+    await second.ready();
+    await first.client.members.promote("n2");
+    await first.client.put("a", "1");
+    await Promise.all([first.crash(), second.crash()]);
+    for (const volume of [data, join(data, "state")]) mkdirSync(join(volume, "lost+found"), { mode: 0 });
+    chmodSync(parent, 0o555);
+    expect(run(["ls", join(data, "lost+found")]).status).not.to.equal(0);
+  });
+
+  after(() => {
+    if (parent === "") return;
+    for (const path of ["..", "lost+found", "state/lost+found", "state.replaced/lost+found"])
+      if (existsSync(join(data, path))) chmodSync(join(data, path), 0o700);
+    rmSync(parent, { recursive: true });
+  });
+
+  it("runs doctor, also without a writable temporary directory, and leaves nothing behind", () => {
+    const names = readdirSync(data);
+    succeeds(["doctor"]);
+    succeeds(["doctor"], { TMPDIR: parent });
+    expect(readdirSync(data)).to.deep.equal(names);
+  });
+
+  it("saves a backup", () => {
+    succeeds(["snapshot", "save", join(data, "backup.balsa")]);
+  });
+
+  it("recovers", () => {
+    succeeds(["recover", "--yes"]);
+  });
+});

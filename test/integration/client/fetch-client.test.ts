@@ -1,0 +1,104 @@
+/**
+ * @module
+ * The client over fetch against a node: in Node, and in a browser where there is one.
+ */
+
+import { spawn, spawnSync } from "node:child_process";
+import { mkdtemp, readFile, rm } from "node:fs/promises";
+import { createServer, type Server } from "node:http";
+import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { after, before, describe, it } from "mocha";
+import { BalsaClient } from "../../../src/client/fetch-client.ts";
+import { startNode } from "../../../src/cluster/index.ts";
+import type { BalsaNode } from "../../../src/cluster/options/options.ts";
+import { expectedOf, runScenario } from "../../support/cluster/fetch-scenario.ts";
+
+const built = new URL("../../../", import.meta.url);
+
+/** The page that a browser opens: it runs the scenario, and posts what came of it to where it came from. */
+function pageFor(endpoint: string): string {
+  return `<!doctype html><meta charset="utf-8"><script type="module">
+    const post = (findings) => fetch("/findings", { method: "POST", body: JSON.stringify(findings) });
+    try {
+      const { BalsaClient } = await import("/src/client/fetch-client.js");
+      const { runScenario } = await import("/test/support/cluster/fetch-scenario.js");
+      await post(await runScenario(new BalsaClient({ endpoints: [${JSON.stringify(endpoint)}] }), "browser"));
+    } catch (error) {
+      await post({ error: String(error) });
+    }
+  </script>`;
+}
+
+describe("the client over fetch", () => {
+  let node: BalsaNode;
+  let site: Server;
+  let origin: string;
+  let onFindings: (findings: unknown) => void = () => undefined;
+
+  before(async () => {
+    site = createServer((request, response) => {
+      const { url = "/", method } = request;
+      if (method === "POST") {
+        let text = "";
+        request.on("data", (chunk: Buffer) => {
+          text += chunk.toString();
+        });
+        request.on("end", () => {
+          response.end();
+          onFindings(JSON.parse(text));
+        });
+      } else if (url === "/") {
+        response.writeHead(200, { "content-type": "text/html" }).end(pageFor(node.httpUrl));
+      } else {
+        const found = (code: Buffer): void =>
+          void response.writeHead(200, { "content-type": "text/javascript" }).end(code);
+        readFile(new URL(`.${url}`, built)).then(found, () => response.writeHead(404).end());
+      }
+    });
+    await new Promise<void>((resolve) => site.listen(0, "127.0.0.1", resolve));
+    origin = `http://127.0.0.1:${(site.address() as AddressInfo).port}`;
+    node = await startNode({ corsOrigins: [origin] });
+    await node.ready();
+  });
+
+  after(async () => {
+    site.close();
+    site.closeAllConnections();
+    await node.close();
+  });
+
+  it("does in Node what it does over node:http", async () => {
+    await using client = new BalsaClient({ endpoints: [node.httpUrl] });
+    expect(await runScenario(client, "node")).to.deep.equal(expectedOf("node"));
+  });
+
+  it("refuses the only keys that no URL can name", async () => {
+    await using client = new BalsaClient({ endpoints: [node.httpUrl] });
+    expect(await client.put("..", "1").catch((cause: unknown) => cause)).to.include({ code: "BAD_REQUEST" });
+  });
+
+  it("works in a browser that may come from another origin", async function () {
+    const browser = ["chromium", "google-chrome", "chrome"].find((name) => spawnSync(name, ["--version"]).status === 0);
+    if (browser === undefined) return this.skip();
+    this.timeout(60_000);
+    const profile = await mkdtemp(join(tmpdir(), "balsa-browser-"));
+    const findings = new Promise((resolve) => {
+      onFindings = resolve;
+    });
+    const flags = ["--headless", "--no-sandbox", "--disable-gpu", "--disable-background-networking", "--no-first-run"];
+    // It asks nobody but this machine.
+    flags.push("--disable-component-update", "--host-resolver-rules=MAP * ~NOTFOUND , EXCLUDE 127.0.0.1");
+    const running = spawn(browser, [...flags, `--user-data-dir=${profile}`, origin], { stdio: "ignore" });
+    try {
+      expect(await findings).to.deep.equal(expectedOf("browser"));
+    } finally {
+      const ended = new Promise((resolve) => running.once("close", resolve));
+      running.kill();
+      await ended;
+      await rm(profile, { recursive: true, force: true, maxRetries: 5 });
+    }
+  });
+});

@@ -1,0 +1,244 @@
+/**
+ * @module
+ * Leases that are held, locks and elections, against a store in memory.
+ */
+
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
+import { BalsaClient } from "../../../src/client/balsa-client.ts";
+import type { FakeNode } from "../../support/client/fake-node.ts";
+import { FakeStore } from "../../support/client/fake-store.ts";
+import { runProgram, startProgram } from "../../support/client/program.ts";
+import { fakeClocks } from "../../support/fake-clock.ts";
+import { answersWhileItRuns, stillRuns } from "../../support/still-runs.ts";
+import { untilTrue } from "../../support/until.ts";
+
+let store: FakeStore;
+let node: FakeNode;
+let client: BalsaClient;
+
+beforeEach(async () => {
+  store = new FakeStore();
+  node = await store.start();
+  client = new BalsaClient({ endpoints: [node.endpoint], timeoutMs: 2_000 });
+});
+
+afterEach(async () => {
+  client.close();
+  await node.close();
+});
+
+function keepAlives(): number {
+  return node.asked.filter(({ path }) => path.endsWith("/keepalive")).length;
+}
+
+function fired(signal: AbortSignal): Promise<unknown> {
+  return new Promise((resolve) => {
+    if (signal.aborted) resolve(signal.reason);
+    signal.addEventListener("abort", () => resolve(signal.reason));
+  });
+}
+
+describe("a lease that is held", () => {
+  const useFakeClock = fakeClocks({ withNow: true });
+
+  it("is kept alive, and ended with its scope", async () => {
+    {
+      await using lease = await client.leases.hold(1_000);
+      await untilTrue("two keep-alives", () => keepAlives() >= 2);
+      expect(lease.lost.aborted).to.equal(false);
+      expect(lease.remainingMs).to.be.within(1, 1_000);
+      expect(store.leases.size).to.equal(1);
+    }
+    expect(store.leases.size).to.equal(0);
+  });
+
+  it("is lost when the cluster has ended it", async () => {
+    await using lease = await client.leases.hold(1_000);
+    store.endLease(lease.id);
+    expect(await fired(lease.lost))
+      .to.be.instanceOf(BalsaError)
+      .and.include({ code: "LEASE_NOT_FOUND" });
+    expect(lease.remainingMs).to.equal(0);
+  });
+
+  it("is lost after its TTL when nobody answers, and not before", async () => {
+    const clock = useFakeClock();
+    await using lease = await client.leases.hold(1_000);
+    store.deaf = true;
+    clock.tick(250);
+    await untilTrue("a keep-alive", () => keepAlives() === 1);
+    clock.tick(749);
+    await new Promise(setImmediate);
+    expect(lease.lost.aborted).to.equal(false);
+    clock.tick(1);
+    expect(String(await fired(lease.lost))).to.contain("could not be kept alive");
+  });
+});
+
+describe("a lock", () => {
+  it("goes from holder to holder in the order in which they came, each with a higher fence", async () => {
+    const held: number[] = [];
+    const first = await client.lock("a");
+    const waiting = [];
+    for (let at = 0; at < 4; at++) {
+      waiting.push(
+        client.lock("a").then(async (lock) => {
+          held.push(lock.fence);
+          await lock.release();
+          return lock;
+        }),
+      );
+      await untilTrue("its place in the queue", () => store.keys.size === at + 2);
+    }
+    expect(held).to.deep.equal([]);
+    await first.release();
+    const locks = await Promise.all(waiting);
+    expect(held).to.deep.equal(locks.map(({ fence }) => fence));
+    expect([first.fence, ...held]).to.deep.equal([first.fence, ...held].toSorted((one, other) => one - other));
+    expect(store.keys.size).to.equal(0);
+  });
+
+  it("wakes nobody but the next in line", async () => {
+    const first = await client.lock("a");
+    const waiting = [client.lock("a")];
+    await untilTrue("a second place in the queue", () => store.keys.size === 2);
+    waiting.push(client.lock("a"));
+    // Each holder watches its own key besides.
+    await untilTrue("3 watches", () => store.watched.length === 3);
+    expect(store.watched).to.deep.equal([first.key, first.key, "balsa/lock/a/2"]);
+    await first.release();
+    const second = await waiting[0];
+    await untilTrue("4 watches", () => store.watched.length === 4);
+    expect(store.watched[3]).to.equal(second?.key);
+    await second?.release();
+    await (await waiting[1])?.release();
+  });
+
+  it("is not given to one whose predecessor only gave up waiting", async () => {
+    const first = await client.lock("a");
+    const impatient = client.lock("a", { waitMs: 1_000 }).catch((cause: unknown) => cause);
+    await untilTrue("2 watches", () => store.watched.length === 2);
+    let third: unknown;
+    const waiting = client.lock("a").then((lock) => {
+      third = lock;
+      return lock;
+    });
+    await untilTrue("3 watches", () => store.watched.length === 3);
+    expect(await impatient)
+      .to.be.instanceOf(BalsaError)
+      .and.include({ code: "TIMEOUT", outcome: "not-applied" });
+    await untilTrue("4 watches", () => store.watched.length === 4);
+    expect(store.watched).to.deep.equal([first.key, first.key, "balsa/lock/a/2", first.key]);
+    expect(third).to.equal(undefined);
+    await first.release();
+    await (await waiting).release();
+  });
+
+  it("is taken by nobody who stopped waiting, and leaves no place behind", async () => {
+    const first = await client.lock("a");
+    const ending = new AbortController();
+    const reason = new Error("enough");
+    const waiting = client.lock("a", { signal: ending.signal }).catch((cause: unknown) => cause);
+    await untilTrue("2 watches", () => store.watched.length === 2);
+    ending.abort(reason);
+    expect(await waiting).to.equal(reason);
+    expect([...store.keys.keys()]).to.deep.equal([first.key]);
+    await first.release();
+  });
+
+  it("is lost with its lease, also while it waits", async () => {
+    const first = await client.lock("a", { ttlMs: 1_000 });
+    const waiting = client.lock("a", { ttlMs: 1_000 }).catch((cause: unknown) => cause);
+    await untilTrue("2 watches", () => store.watched.length === 2);
+    store.endLease("2");
+    expect(await waiting)
+      .to.be.instanceOf(BalsaError)
+      .and.include({ code: "LEASE_NOT_FOUND" });
+    store.endLease("1");
+    await fired(first.lost);
+    expect(first.held).to.deep.equal({ key: first.key, target: "createRevision", op: "=", operand: first.fence });
+  });
+
+  it("is lost when somebody deletes its key, and its lease is given back", async () => {
+    const lock = await client.lock("a");
+    const leadership = await client.elect("e", { value: "one" });
+    await leadership.proclaim("uno");
+    for (const { key, lost } of [lock, leadership]) {
+      expect(lost.aborted).to.equal(false);
+      const told = fired(lost);
+      store.deleteKey(key);
+      expect(await told)
+        .to.be.instanceOf(BalsaError)
+        .and.include({ code: "LEASE_NOT_FOUND" });
+      expect(String(lost.reason)).to.contain(`${key} was deleted`);
+    }
+    await untilTrue("the end of both leases", () => store.leases.size === 0);
+  });
+
+  it("of one name is not that of another that begins with it", async () => {
+    await using one = await client.lock("a");
+    await using other = await client.lock("a/b", { waitMs: 0 });
+    expect(other.key).to.equal("balsa/lock/a%2Fb/2");
+    expect(one.key).to.equal("balsa/lock/a/1");
+  });
+});
+
+describe("an election", () => {
+  it("tells who leads, what it proclaims, and who comes next", async () => {
+    expect(await client.leaderOf("e")).to.equal(undefined);
+    const first = await client.elect("e", { value: "one" });
+    const second = client.elect("e", { value: "two" });
+    await untilTrue("a second place in the queue", () => store.keys.size === 2);
+    const before = await client.leaderOf("e");
+    expect(Buffer.from(before?.value ?? "").toString()).to.equal("one");
+    await first.proclaim("uno");
+    await first.proclaim("ein");
+    const after = await client.leaderOf("e");
+    expect(Buffer.from(after?.value ?? "").toString()).to.equal("ein");
+    expect(after?.fence).to.equal(before?.fence).and.equal(first.fence);
+    await first.resign();
+    await using leadership = await second;
+    expect(leadership.fence).to.be.above(first.fence);
+    expect((await client.leaderOf("e"))?.fence).to.equal(leadership.fence);
+  });
+
+  it("lets nobody proclaim who leads no more", async () => {
+    const first = await client.elect("e", { value: "one" });
+    await first.resign();
+    const refused = await first.proclaim("still me").catch((cause: unknown) => cause);
+    expect(refused).to.be.instanceOf(BalsaError).and.include({ code: "LEASE_NOT_FOUND", outcome: "not-applied" });
+  });
+});
+
+describe("a program with a lock", () => {
+  const take = "const lock = await client.lock('a'); console.log(lock.key);";
+
+  for (const [how, wait] of [
+    ["once", "await once(lock.lost, 'abort');"],
+    ["a listener", "await new Promise((resolve) => lock.lost.addEventListener('abort', resolve));"],
+    ["onabort", "await new Promise((resolve) => { lock.lost.onabort = resolve; });"],
+  ] as const) {
+    it(`runs until the lock is lost that it waits for by ${how}`, async () => {
+      const body = `${answersWhileItRuns} ${take} ${wait} console.log(lock.lost.reason.code);`;
+      const program = startProgram(node.endpoint, body);
+      const key = "balsa/lock/a/1";
+      // Until its watch has a connection, that keeps the program running.
+      await untilTrue("a lock that is watched", () => program.printed() !== "" && store.watched.includes(key));
+      expect(await stillRuns(program.child)).to.equal(true);
+      store.deleteKey(key);
+      expect(await program.end).to.deep.equal({ code: 0, stdout: `${key}\nruns\nLEASE_NOT_FOUND\n`, stderr: "" });
+    });
+  }
+
+  it("ends although it holds the lock, and when it is released although somebody listens", async () => {
+    expect(await runProgram(node.endpoint, take)).to.include({ code: 0, stderr: "" });
+    store.endLease("1");
+    const fetching = `${take} await (await fetch(${JSON.stringify(node.endpoint)}, { signal: lock.lost })).text();`;
+    expect(await runProgram(node.endpoint, fetching)).to.include({ code: 0, stderr: "" });
+    store.endLease("2");
+    const listening = `${take} lock.lost.addEventListener("abort", () => console.log("lost")); await lock.release();`;
+    expect(await runProgram(node.endpoint, listening)).to.include({ code: 0, stdout: "balsa/lock/a/3\n" });
+  });
+});

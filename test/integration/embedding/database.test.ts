@@ -1,0 +1,27 @@
+import { execFile } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { describe, it } from "mocha";
+
+const module = new URL("../../../src/cluster/index.js", import.meta.url).href;
+const program = `import { startNode } from ${JSON.stringify(module)};
+await startNode().then((node) => node.close(), (cause) => console.log(cause.name, cause.message));`;
+
+describe("a node without LevelDB's binary", () => {
+  it("says what is missing and how to get it, in one line", async () => {
+    // Where LevelDB then looks for its binaries: they are all missing, as on a platform that has none.
+    const empty = mkdtempSync(join(tmpdir(), "balsa-no-binary-"));
+    const stdout = await new Promise<string>((resolve, reject) => {
+      execFile(
+        process.execPath,
+        ["--input-type=module", "--eval", program],
+        { env: { ...process.env, CLASSIC_LEVEL_PREBUILD: empty } },
+        (error, text) => (error === null ? resolve(text) : reject(error)),
+      );
+    });
+    rmSync(empty, { recursive: true });
+    expect(stdout).to.match(/^StartError .*No native build was found for .*npm rebuild classic-level\n$/);
+  });
+});

@@ -1,0 +1,118 @@
+/**
+ * @module
+ * A node whose process may open few files, and more connections than that.
+ */
+
+import { spawn } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { expect } from "chai";
+import { after, before, describe, it } from "mocha";
+import { freePorts } from "../../../scripts/stage/ports.ts";
+import { ask, problemOf, RawConnection } from "../../support/server/client.ts";
+import { until } from "../../support/until.ts";
+
+const binary = fileURLToPath(new URL("../../../src/cli/main.js", import.meta.url));
+const filesMax = 256;
+const crowd = 400;
+
+describe("balsa serve under ulimit -n 256", function () {
+  this.timeout(60_000);
+  let directory = "";
+  let port = 0;
+  let log = "";
+  let end: Promise<number | null>;
+  let stop: () => void;
+
+  before(async () => {
+    directory = mkdtempSync(join(tmpdir(), "balsa-files-"));
+    const [http = 0, raft = 0] = await freePorts(2);
+    port = http;
+    const addresses = ["--http", `127.0.0.1:${http}`, "--raft", `127.0.0.1:${raft}`];
+    const serve = [binary, "serve", "--id", "n1", "--data", join(directory, "n1"), ...addresses, "--bootstrap"];
+    const node = spawn("/bin/sh", ["-c", `ulimit -n ${filesMax}; exec "$0" "$@"`, process.execPath, ...serve]);
+    stop = () => void node.kill("SIGTERM");
+    end = new Promise((resolve) => {
+      node.on("close", resolve);
+    });
+    node.stderr.setEncoding("utf8").on("data", (text: string) => {
+      log += text;
+    });
+    await new Promise((resolve, reject) => {
+      node.stdout.once("data", resolve);
+      node.once("close", () => reject(new Error(log)));
+    });
+  });
+
+  after(async () => {
+    stop();
+    await end;
+    rmSync(directory, { recursive: true, force: true });
+  });
+
+  async function openMany(): Promise<readonly RawConnection[]> {
+    const connections = Array.from({ length: crowd }, () => new RawConnection(port));
+    await Promise.all(
+      connections.map(
+        ({ socket }) =>
+          new Promise((resolve) => {
+            socket.once("connect", resolve).once("close", resolve);
+          }),
+      ),
+    );
+    return connections;
+  }
+
+  it("says which limit is in force, and how to raise it", () => {
+    const line = log.split("\n").find((text) => text.includes("openFilesMax")) ?? "{}";
+    expect(JSON.parse(line)).to.include({ level: "warn", openFilesMax: filesMax });
+    expect(line).to.include("ulimit -n");
+  });
+
+  it("lets connections that ask for nothing make room for one that does", async () => {
+    const mute = await openMany();
+    // Those that are new yet may be about to ask, and are spared.
+    await until("a place for who asks", async () => {
+      const reply = await ask(port, "PUT", "/key/a", { body: "x" });
+      if (reply.status === 204) return true;
+      expect(problemOf(reply).code).to.equal("OVERLOADED");
+      return undefined;
+    });
+    for (const { socket } of mute) socket.destroy();
+  });
+
+  it("goes on with the clients that it has, and tells others that it has enough", async () => {
+    const connections = await openMany();
+    const request = (method: string, path: string): string => `${method} ${path} HTTP/1.1\r\nHost: localhost\r\n\r\n`;
+    const read = request("GET", "/key/none");
+    for (const { socket } of connections) if (!socket.destroyed) socket.write(read);
+    await Promise.all(connections.map((one) => Promise.race([one.until("}"), one.closed()]).catch(() => "")));
+    const served = connections.filter(({ received }) => received.startsWith("HTTP/1.1 404 "));
+    // Some places may be free yet: of connections that made room before they had asked, and of those of the test before.
+    const next = async (): Promise<RawConnection> => {
+      const one = new RawConnection(port);
+      one.socket.write(read);
+      await Promise.race([one.until("}"), one.closed()]).catch(() => "");
+      return one;
+    };
+    const refused = await until("all places are taken", async () => {
+      const one = await next();
+      if (one.received.startsWith("HTTP/1.1 404 ")) served.push(one);
+      else if (served.length >= 20 && one.received !== "") return one.received;
+      return undefined;
+    });
+    expect(refused).to.match(/^HTTP\/1\.1 503 [^]*"OVERLOADED"/);
+    expect(served.length).to.be.below(filesMax);
+    expect((await ask(port, "GET", "/readyz")).status).to.equal(200);
+    for (const one of served) one.socket.write(request("DELETE", "/key/a"));
+    await Promise.all(served.map((one) => one.until("HTTP/1.1 204 ")));
+    for (const { socket } of [...connections, ...served]) socket.destroy();
+  });
+
+  it("ends in order", async () => {
+    stop();
+    expect(await end).to.equal(0);
+  });
+});

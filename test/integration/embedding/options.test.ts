@@ -1,0 +1,205 @@
+import { existsSync } from "node:fs";
+import { mkdtemp, readdir, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { startCluster, startNode } from "../../../src/cluster/index.ts";
+import type { ClusterOptions } from "../../../src/cluster/options/cluster-options.ts";
+import type { StartOptions } from "../../../src/cluster/options/options.ts";
+import { openDataDirectory } from "../../../src/storage/directory/data-directory.ts";
+import { failureOf } from "../../support/until.ts";
+
+/** As plain JavaScript passes them, where no compiler looks. */
+type Loose = Readonly<Record<string, unknown>>;
+
+describe("the options of startNode", () => {
+  const temporary = process.env["TMPDIR"];
+  let directory: string;
+
+  beforeEach(async () => {
+    directory = await mkdtemp(join(tmpdir(), "balsa-options-"));
+    process.env["TMPDIR"] = directory;
+  });
+
+  afterEach(async () => {
+    if (temporary === undefined) delete process.env["TMPDIR"];
+    else process.env["TMPDIR"] = temporary;
+    await rm(directory, { recursive: true, force: true });
+  });
+
+  async function refusalOf(options: unknown): Promise<string> {
+    const failure = await failureOf(startNode(options as StartOptions));
+    expect(failure).to.include({ name: "StartError" });
+    expect(await readdir(directory), "nothing is made").to.deep.equal([]);
+    return (failure as Error).message;
+  }
+
+  it("are refused when misspelt, where data would be lost or exposed", async () => {
+    const meant: readonly (readonly [Loose, string])[] = [
+      [{ dta: "./d" }, "data"],
+      [{ dataDir: "./d" }, "data"],
+      [{ path: "./d" }, "data"],
+      [{ join: "http://127.0.0.1:8091" }, "begin"],
+      [{ data: "./d", bootstrap: true }, "begin"],
+      [{ peer: ["http://127.0.0.1:8091"] }, "peers"],
+      [{ allowedHost: ["a.example"] }, "allowedHosts"],
+      [{ ssl: {} }, "tls"],
+      [{ peerTLS: {} }, "peerTls"],
+      [{ "cors-origins": ["https://a.example"] }, "corsOrigins"],
+    ];
+    for (const [options, name] of meant) {
+      const given = Object.keys(options).at(-1);
+      expect(await refusalOf(options)).to.contain(`startNode does not take ${given}. Did you mean ${name}?`);
+    }
+  });
+
+  it("take bounds of caches as whole numbers of bytes, and times as numbers", async () => {
+    for (const bounds of [
+      { bytesMax: 1.5 },
+      { bytesMax: "100" },
+      { bytesMax: true },
+      { ttlMs: "30s" },
+      { timeoutMs: null },
+    ])
+      expect(await refusalOf({ caches: { thumbnails: { load: () => "", ...bounds } } })).to.contain("caches is");
+  });
+
+  it("are refused when they would protect the store, and there is no such protection", async () => {
+    for (const name of ["password", "token", "auth"]) {
+      expect(await refusalOf({ [name]: "secret" })).to.contain(`does not take ${name}, which would protect nothing`);
+    }
+  });
+
+  it("are refused when their value is of the wrong kind, each by its name", async () => {
+    const wrong: StartOptions | Loose = {
+      id: "no id",
+      http: 8091,
+      raft: "http://127.0.0.1:9091",
+      data: "",
+      begin: "bootstrap",
+      peers: "http://127.0.0.1:8091",
+      advertiseHttp: "somewhere",
+      advertiseRaft: null,
+      insecure: "false",
+      allowedHosts: "a.example",
+      corsOrigins: [/a/],
+      valueBytesMax: "5mb",
+      tickMs: 0.5,
+      electionTimeoutTicks: Number.NaN,
+      tls: true,
+      peerTls: "node.pem",
+      leaseReads: 1,
+      historyBytesMax: -1,
+      snapshotLogBytes: "1",
+      slowRequestMs: null,
+      backups: { directory: "./backups", everyMs: 1_000, keep: 0 },
+      log: console,
+      signal: new AbortController(),
+    };
+    for (const [name, value] of Object.entries(wrong)) {
+      expect(await refusalOf({ [name]: value })).to.match(new RegExp(`^${name} is .*, and has to be `));
+    }
+  });
+
+  it("are refused inside of begin too", async () => {
+    expect(await refusalOf({ begin: { kind: "boot" } })).to.match(
+      /^begin is an object, and has to be \{ kind: "bootstrap"/,
+    );
+    expect(await refusalOf({ begin: { kind: "join" } })).to.match(/^begin\.url is undefined, and has to be the URL/);
+    const learner = { kind: "join", url: "http://127.0.0.1:1", learner: "no" };
+    expect(await refusalOf({ begin: learner })).to.contain('begin.learner is "no", and has to be true or false');
+  });
+
+  it("are refused inside of tls too", async () => {
+    const files = { cert: "node.pem", key: "node.key" };
+    const wrong: readonly (readonly [Loose, string])[] = [
+      [{ tls: { cert: "node.pem" } }, "tls.key is undefined, and has to be the path of a PEM file"],
+      [{ tls: { ...files, mode: "on" } }, 'tls.mode is "on", and has to be "off" or "both" or "required"'],
+      [{ tls: { ...files, requestCert: true } }, "tls does not take requestCert: it takes cert, key, ca, mode"],
+      [{ tls: { ...files, ca: 7 } }, "tls.ca is 7, and has to be the path"],
+      [{ peerTls: files }, "peerTls.ca is undefined, and has to be the path"],
+      [{ tls: files }, "node.pem: there is no such file"],
+    ];
+    for (const [options, words] of wrong) expect(await refusalOf(options)).to.contain(words);
+  });
+
+  it("are an object", async () => {
+    for (const options of ["./data", null, ["./data"]]) {
+      expect(await refusalOf(options)).to.contain('startNode takes its options as an object, as { data: "./data" }');
+    }
+  });
+
+  it("are refused when data is undefined beside a beginning: its variable is not set", async () => {
+    const failure = await refusalOf({ data: process.env["NOT_SET"], begin: { kind: "bootstrap" } });
+    expect(failure).to.contain("data is undefined, and has to be the path of a directory");
+  });
+
+  it("are named as a program writes them, in what is refused later", async () => {
+    const outside = await failureOf(startNode({ http: "192.0.2.1:0" }));
+    expect(String(outside)).to.contain('http is "192.0.2.1:0"').and.contain("set insecure: true");
+    const empty = await failureOf(startNode({ data: join(directory, "empty") }));
+    expect(String(empty)).to.contain('begin: { kind: "bootstrap" }').and.contain('begin: { kind: "join", url: ');
+    for (const failure of [outside, empty]) expect(String(failure)).to.not.contain("--");
+  });
+
+  it("are warned of once when unknown and harmless, and the node starts", async () => {
+    const warnings: string[] = [];
+    const onWarning = ({ name, message }: Error): void => void warnings.push(`${name}: ${message}`);
+    process.on("warning", onWarning);
+    try {
+      for (let times = 0; times < 2; times++) {
+        const options: StartOptions & Loose = { tickMS: 50, colour: "blue", http: undefined as unknown as string };
+        await using node = await startNode(options);
+        expect(node.httpUrl).to.match(/^http:/);
+      }
+    } finally {
+      process.off("warning", onWarning);
+    }
+    expect(warnings).to.have.length(2);
+    expect(warnings[0]).to.equal("BalsaWarning: startNode does not take tickMS. Did you mean tickMs?");
+    expect(warnings[1]).to.match(/^BalsaWarning: startNode does not take colour\. It takes id, http, /);
+  });
+
+  it("may leave out whether a node that joins is a learner, also for its next start", async () => {
+    const data = join(directory, "n2");
+    await using first = await startNode();
+    await first.ready();
+    const begin = { kind: "join", url: first.httpUrl } as unknown as NonNullable<StartOptions["begin"]>;
+    await using second = await startNode({ id: "n2", data, begin });
+    await second.ready();
+    await second.close();
+    expect((await openDataDirectory(data, { nodeId: "n2" })).identity?.begin).to.include({
+      kind: "join",
+      learner: false,
+    });
+  });
+});
+
+describe("the options of startCluster", () => {
+  it("do not include a directory: what is in it would be removed", async () => {
+    const data = join(tmpdir(), "balsa-never-made");
+    const failure = await failureOf(startCluster({ data } as ClusterOptions));
+    expect(failure).to.include({ name: "StartError" });
+    expect(String(failure)).to.contain("startCluster does not take data: its nodes are in a temporary directory");
+    expect(existsSync(data)).to.equal(false);
+  });
+
+  it("are refused when misspelt or of the wrong kind, as those of a node", async () => {
+    const refused: readonly (readonly [unknown, string])[] = [
+      [3, "startCluster takes its options as an object, as { nodes: 3 }, not 3"],
+      [{ dir: "./d" }, "startCluster does not take dir"],
+      [{ allowedHost: ["a"] }, "Did you mean allowedHosts?"],
+      [{ insecure: "no" }, 'insecure is "no", and has to be true or false'],
+      [{ log: "info" }, 'log is "info", and has to be a function'],
+    ];
+    for (const [options, words] of refused) {
+      const failure = await failureOf(startCluster(options as ClusterOptions));
+      expect(failure).to.include({ name: "StartError" });
+      expect(String(failure)).to.contain(words);
+    }
+    expect(String(await failureOf(startCluster({ nodes: "3" } as unknown as ClusterOptions)))).to.equal(
+      'RangeError: a cluster has 1 to 9 nodes, not "3"',
+    );
+  });
+});

@@ -1,0 +1,79 @@
+import { once } from "node:events";
+import { cp, mkdir, mkdtemp, rm, symlink, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { expect } from "chai";
+import { after, before, describe, it } from "mocha";
+import { endOf, outcomeOf, programOf, startProcess } from "../../support/cluster/program.ts";
+import { answersWhileItRuns, stillRuns } from "../../support/still-runs.ts";
+
+const root = fileURLToPath(new URL("../../../../", import.meta.url));
+const examples = join(root, "docs/examples/testing");
+const polling = new URL("../../support/until.js", import.meta.url).href;
+
+describe("the process of a node", () => {
+  for (const start of ["startNode()", "startCluster({ nodes: 1 })"]) {
+    it(`lives as long as the node: ${start}`, async () => {
+      // Timers and requests of the start keep the process alive for a while. Only the threads count.
+      const program = `const started = await ${start};
+        const { untilTrue } = await import(${JSON.stringify(polling)});
+        const isIdle = () => process.getActiveResourcesInfo().every((kind) => ["MessagePort", "PipeWrap"].includes(kind));
+        await untilTrue("the end of the start", isIdle);
+        ${answersWhileItRuns}
+        process.stdin.on("end", () => started.close());
+        console.log("started");`;
+      const child = startProcess(programOf(program));
+      const end = endOf(child);
+      await Promise.race([once(child.stdout, "data"), end]);
+      const runs = await stillRuns(child);
+      child.stdin.end();
+      expect({ runs, ...(await end) }).to.deep.equal({ runs: true, code: 0, output: "started\nruns\n" });
+    }).timeout(60_000);
+  }
+});
+
+describe("a Mocha run whose before hook timed out while nodes started", () => {
+  let directory: string;
+
+  before(async () => {
+    directory = await mkdtemp(join(tmpdir(), "balsa-test-runner-"));
+    await cp(examples, directory, { recursive: true });
+    await writeFile(join(directory, "package.json"), '{"type":"module"}');
+    await mkdir(join(directory, "node_modules"));
+    await symlink(root, join(directory, "node_modules/balsa"));
+    await symlink(join(root, "node_modules/mocha"), join(directory, "node_modules/mocha"));
+  });
+
+  after(async () => {
+    await rm(directory, { recursive: true, force: true });
+  });
+
+  async function expectEnd(file: string): Promise<void> {
+    const mocha = join(root, "node_modules/mocha/bin/mocha.js");
+    const { code, output } = await outcomeOf([mocha, "--no-config", "--timeout", "20", join(directory, file)]);
+    expect(output).to.contain("Timeout of 20ms exceeded").and.to.contain("1 failing");
+    expect(code, output).to.equal(1);
+  }
+
+  it("ends when the test follows the docs", async () => {
+    await expectEnd("mocha.test.js");
+  }).timeout(60_000);
+
+  const hooks = {
+    "a cluster": 'cluster = await startCluster({ nodes: 2 }); await cluster.client.put("a", "b");',
+    "a node": 'node = await startNode({ data, begin: { kind: "bootstrap" } }); await node.ready();',
+  };
+  for (const [what, hook] of Object.entries(hooks)) {
+    it(`ends when nothing closes ${what}`, async () => {
+      const test = `import { startCluster, startNode } from "balsa";
+        const data = ${JSON.stringify(join(directory, "data"))};
+        let cluster, node;
+        before(async () => { ${hook} });
+        after(async () => { await cluster?.close(); await node?.close(); });
+        it("is never run", () => undefined);`;
+      await writeFile(join(directory, "unclosed.test.js"), test);
+      await expectEnd("unclosed.test.js");
+    }).timeout(60_000);
+  }
+});

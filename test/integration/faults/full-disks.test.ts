@@ -1,0 +1,98 @@
+import { expect } from "chai";
+import { after, before, describe, it } from "mocha";
+import { eventually, fetchJson, type NodeProcess, ProcessCluster } from "../../support/cluster/node-process.ts";
+import { runCli } from "../../support/cluster/run-cli.ts";
+import { SmallDisk, whyNoSmallDisk } from "../../support/cluster/small-disk.ts";
+
+const diskMebibytes = 128;
+
+async function ask(node: NodeProcess, method: string, path: string, body?: string): Promise<number> {
+  const answer = await fetch(`${node.url}${path}`, { method, ...(body === undefined ? {} : { body }) }).catch(
+    () => null,
+  );
+  await answer?.arrayBuffer();
+  return answer?.status ?? 0;
+}
+
+describe("nodes on full disks", function () {
+  this.timeout(120_000);
+  let cluster: ProcessCluster | undefined;
+  let disks: SmallDisk[] = [];
+
+  before(async function () {
+    const why = whyNoSmallDisk();
+    if (why !== undefined) {
+      process.stdout.write(`    skipped: ${why}\n`);
+      this.skip();
+    }
+    cluster = await ProcessCluster.create(3);
+    disks = cluster.nodes.map(({ addresses }) => new SmallDisk(addresses.data, diskMebibytes));
+    await cluster.start();
+  });
+
+  after(async () => {
+    await Promise.all((cluster?.nodes ?? []).map((node) => node.end("SIGKILL")));
+    for (const disk of disks) disk.unmount();
+    await cluster?.end();
+  });
+
+  /** The leader first. */
+  async function places(): Promise<{ node: NodeProcess; disk: SmallDisk }[]> {
+    if (cluster === undefined) throw new RangeError("there is no cluster");
+    const leader = await cluster.leader();
+    const all = cluster.nodes.map((node, at) => ({ node, disk: disks[at] as SmallDisk }));
+    return all.sort((a, b) => Number(b.node === leader) - Number(a.node === leader));
+  }
+
+  const answers = (node: NodeProcess, status: number, method: string, path: string, body?: string): Promise<true> =>
+    eventually(`${status}`, async () => ((await ask(node, method, path, body)) === status ? true : undefined));
+
+  it("refuse new data and nothing else, and take it again once there is space", async () => {
+    const all = await places();
+    for (const { node } of all) await answers(node, 204, "PUT", `/key/of-${node.addresses.id}`, "1");
+    for (const { disk } of all) disk.leave(24);
+    for (const { node } of all) await answers(node, 507, "PUT", "/key/new", "1");
+    for (const { node } of all) {
+      expect(await ask(node, "GET", `/key/of-${node.addresses.id}`)).to.equal(200);
+      expect(await ask(node, "DELETE", `/key/of-${node.addresses.id}`)).to.equal(204);
+      const { alarms } = await fetchJson(`${node.url}/status`);
+      expect(alarms).to.have.nested.property("[0].kind", "storage-full");
+    }
+    const created = await runCli(["token", "create", "ops", "--admin", "--data", all[1]?.node.addresses.data ?? ""]);
+    expect(created.stderr).to.equal("");
+    expect(created.stdout.toString()).to.match(/^balsa_/);
+    for (const { disk } of all) disk.free();
+    for (const { node } of all) await answers(node, 204, "PUT", "/key/new", "1");
+  });
+
+  it("let the others go on while one has no room, and it catches up by itself", async () => {
+    const [leader, , last] = await places();
+    if (leader === undefined || last === undefined) throw new RangeError("there are three nodes");
+    last.disk.leave(8);
+    await eventually("the leader knows", async () => {
+      const { alarms } = await fetchJson(`${leader.node.url}/status`);
+      return JSON.stringify(alarms).includes(`without room for more entries: ${last.node.addresses.id}`) || undefined;
+    });
+    expect(await ask(leader.node, "PUT", "/key/behind", "1")).to.equal(204);
+    expect(await ask(last.node, "GET", "/key/behind?level=stale")).to.equal(404);
+    last.disk.free();
+    await answers(last.node, 200, "GET", "/key/behind?level=stale");
+  });
+
+  it("start again by themselves after another program has taken the last byte, with all that was acknowledged", async () => {
+    const [leader, other] = await places();
+    if (leader === undefined || other === undefined) throw new RangeError("there are three nodes");
+    await answers(leader.node, 204, "PUT", "/key/kept", "1");
+    leader.disk.fill();
+    // Deletions are still taken, and have to be written.
+    await eventually("it has ended", async () => {
+      await ask(leader.node, "DELETE", `/key/${"x".repeat(4000)}`);
+      return leader.node.output.includes("because its disk is full") || undefined;
+    });
+    await answers(other.node, 204, "PUT", "/key/without-it", "1");
+    leader.disk.free();
+    await answers(leader.node, 200, "GET", "/key/without-it?level=stale");
+    expect(await ask(leader.node, "GET", "/key/kept")).to.equal(200);
+    await answers(leader.node, 204, "PUT", "/key/after", "1");
+  });
+});

@@ -1,0 +1,148 @@
+/**
+ * @module
+ * Writes of the client over connections that fail at any moment, against the real machine: whatever the client says of a
+ * write is true, and none is executed twice.
+ */
+
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { Random } from "../../../scripts/stage/random.ts";
+import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
+import { StoreClient } from "../../../src/client/store-client.ts";
+import { Ending } from "../../../src/client/transport/cancellation.ts";
+import { NodeTransport } from "../../../src/client/transport/node-transport.ts";
+import {
+  type Transport,
+  type TransportAnswer,
+  TransportError,
+  type TransportRequest,
+} from "../../../src/client/transport/transport.ts";
+import { FakeNode } from "../../support/server/fake-node.ts";
+
+const writesAtOnce = 100;
+const rounds = 4;
+const answerBytesMax = 10_000;
+const elevenMinutes = 11 * 60 * 1000;
+
+/** When a late request arrives: at once, with the next attempt of its write, after that attempt, or when all writes have ended. */
+const moments = ["now", "withNext", "afterNext", "last"] as const;
+type Moment = (typeof moments)[number];
+
+/** Loses requests and answers, and delivers some requests late or twice. */
+class LossyTransport implements Transport {
+  readonly protocols = ["http:"] as const;
+  /** Writes of a session whose answers were lost. */
+  lostInSession = 0;
+  readonly #inner = new NodeTransport();
+  readonly #random: Random;
+  readonly #held = new Set<{ readonly asked: TransportRequest; readonly moment: Moment }>();
+  #late: Promise<unknown>[] = [];
+
+  constructor(seed: number) {
+    this.#random = new Random(seed);
+  }
+
+  async request(asked: TransportRequest): Promise<TransportAnswer> {
+    // Without a session there would be nothing to test for some seconds.
+    if (asked.path === "/session") return await this.#inner.request(asked);
+    const fate = this.#random.below(10);
+    if (fate === 0) throw new TransportError("it was never sent", false);
+    if (fate === 1) {
+      this.#deliverLate(asked);
+      throw new TransportError("it was held up", true);
+    }
+    this.#release("withNext", asked.path);
+    const answer = await this.#inner.request(asked);
+    this.#release("afterNext", asked.path);
+    if (fate === 2 && answer.status < 300) this.#deliverLate(asked);
+    if (fate !== 3) return answer;
+    await answer.whole(answerBytesMax);
+    if ("balsa-session" in asked.headers) this.lostInSession += 1;
+    throw new TransportError("the answer was lost", true);
+  }
+
+  close(): void {
+    this.#inner.close();
+  }
+
+  /** Delivers what is still held, and resolves when nothing is on its way any more. */
+  async settle(): Promise<void> {
+    for (const { asked } of this.#held) this.#deliver(asked);
+    this.#held.clear();
+    await Promise.all(this.#late);
+    this.#late = [];
+  }
+
+  #deliverLate(asked: TransportRequest): void {
+    const moment = moments[this.#random.below(moments.length)] ?? "now";
+    if (moment === "now") this.#deliver(asked);
+    else this.#held.add({ asked, moment });
+  }
+
+  #release(moment: Moment, path: string): void {
+    for (const held of this.#held) {
+      if (held.moment !== moment || held.asked.path !== path) continue;
+      this.#held.delete(held);
+      this.#deliver(held.asked);
+    }
+  }
+
+  #deliver(asked: TransportRequest): void {
+    const deliver = async (): Promise<void> => {
+      const answer = await this.#inner.request({ ...asked, ending: new Ending() });
+      await answer.whole(answerBytesMax);
+    };
+    this.#late.push(deliver());
+  }
+}
+
+async function outcomeOf(write: Promise<unknown>): Promise<string> {
+  try {
+    await write;
+    return "applied";
+  } catch (cause) {
+    if (cause instanceof BalsaError) return cause.outcome;
+    throw cause;
+  }
+}
+
+const timesPossible: Readonly<Record<string, readonly number[]>> = {
+  applied: [1],
+  unknown: [0, 1],
+  "not-applied": [0],
+};
+
+describe("a client whose connections fail", () => {
+  let node: FakeNode;
+
+  beforeEach(async () => {
+    node = await FakeNode.start({ connectionsMax: 1000 }, (fake) => {
+      fake.configuration = { ...fake.configuration, level: 3 };
+    });
+  });
+
+  afterEach(async () => {
+    await node.stop();
+    expect(node.failures).to.deep.equal([]);
+  });
+
+  for (const seed of [1, 2, 3]) {
+    it(`has no write executed twice, and says what is true of each: seed ${seed}`, async () => {
+      const transport = new LossyTransport(seed);
+      const client = new StoreClient({ endpoints: [`127.0.0.1:${node.port}`], timeoutMs: 1_000 }, transport);
+      for (let round = 0; round < rounds; round++) {
+        const keys = Array.from({ length: writesAtOnce }, (_, at) => `${round}/${at}`);
+        const outcomes = await Promise.all(keys.map((key) => outcomeOf(client.put(key, "1"))));
+        await transport.settle();
+        for (const [at, key] of keys.entries()) {
+          const times = node.view.read(Buffer.from(key)).record?.version ?? 0;
+          expect(timesPossible[outcomes[at] ?? ""], `${key} is ${outcomes[at]}`).to.include(times);
+        }
+        // As if the program had been paused: the cluster may forget all sessions.
+        node.view.timeMs += elevenMinutes;
+      }
+      client.close();
+      expect(transport.lostInSession).to.be.above(0);
+    });
+  }
+});

@@ -1,0 +1,98 @@
+import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { startNode } from "../../../src/cluster/index.ts";
+import { findLostIdentity } from "../../../src/storage/log/lost-identity.ts";
+import { eventually, type NodeProcess, ProcessCluster } from "../../support/cluster/node-process.ts";
+import { failureOf } from "../../support/until.ts";
+
+describe("a directory whose identity.json is lost", () => {
+  let data = "";
+  let identity = "";
+
+  beforeEach(async () => {
+    data = await mkdtemp(join(tmpdir(), "balsa-identity-"));
+    const node = await startNode({ id: "n7", data, begin: { kind: "bootstrap" } });
+    await node.ready();
+    await node.client.put("a", "1");
+    await node.close();
+    identity = await readFile(join(data, "identity.json"), "utf8");
+  });
+
+  afterEach(async () => {
+    await rm(data, { recursive: true, force: true });
+  });
+
+  const damages: Readonly<Record<string, () => string | null>> = {
+    missing: () => null,
+    empty: () => "",
+    "cut to half": () => identity.slice(0, identity.length / 2),
+    "flipped in a bit of its version": () => identity.replace('"formatVersion": 2', '"formatVersion": 3'),
+    "flipped in a bit of its owner": () => identity.replace('"n7"', '"n6"'),
+  };
+  for (const [name, damage] of Object.entries(damages)) {
+    it(`goes on as who it was when it is ${name}, unless healing is off`, async () => {
+      const text = damage();
+      await rm(join(data, "identity.json"));
+      if (text !== null) await writeFile(join(data, "identity.json"), text);
+      expect(String(await failureOf(startNode({ id: "n7", data, heal: false })))).to.match(
+        /^StartError: identity.json in .* Without --no-heal/,
+      );
+      expect(String(await failureOf(startNode({ id: "n6", data })))).to.match(/holds the data of node n7, not n6/);
+      await using node = await startNode({ id: "n7", data });
+      await node.ready();
+      expect(await node.client.getText("a")).to.equal("1");
+      const restored = JSON.parse(await readFile(join(data, "identity.json"), "utf8"));
+      expect(restored).to.deep.include({ ...JSON.parse(identity), checksum: restored.checksum });
+    });
+  }
+
+  it("stays as it is when it is sound, of a later version, unreadable, or lost together with the watermark", async () => {
+    const file = join(data, "identity.json");
+    expect(await findLostIdentity(data)).to.equal(null);
+    await rm(file);
+    await mkdir(file);
+    expect(await findLostIdentity(data)).to.equal(null);
+    await rm(file, { recursive: true });
+    expect(await findLostIdentity(data)).to.include({ nodeId: "n7" });
+    await rm(join(data, "watermark"));
+    expect(await findLostIdentity(data)).to.equal(null);
+  });
+});
+
+describe("a directory that has lost identity and watermark", function () {
+  this.timeout(90_000);
+
+  it("is refilled by its cluster at its old addresses, and not before there is a leader", async () => {
+    const cluster = await ProcessCluster.create(3);
+    try {
+      await cluster.start();
+      const [first, second, third] = cluster.nodes as unknown as readonly [NodeProcess, NodeProcess, NodeProcess];
+      await fetch(`${first.url}/key/a`, { method: "PUT", body: "1" });
+      await Promise.all(cluster.nodes.map((node) => node.end("SIGKILL")));
+      const { data } = third.addresses;
+      await rm(join(data, "watermark"));
+      await writeFile(join(data, "identity.json"), "{");
+      expect(String(await failureOf(third.start("--no-heal")))).to.match(
+        /move it away, and start the node with --join/,
+      );
+
+      const healed = third.start();
+      const waiting = second.start();
+      await eventually("it waits", async () => (/waiting for a leader of its/.test(third.output) ? true : undefined));
+      expect(await readdir(data)).to.not.include("log.damaged");
+      await Promise.all([first.start(), waiting, healed]);
+      expect(await (await fetch(`${third.url}/key/a`)).text()).to.equal("1");
+      await eventually("what was damaged is removed", async () => {
+        return (await readdir(data)).some((name) => name.endsWith(".damaged")) ? undefined : true;
+      });
+      const [kept = ""] = (await readdir(data)).filter((name) => name.startsWith("log.kept-"));
+      expect(await readdir(join(data, kept, "segments")), "the intact log stays").not.to.deep.equal([]);
+      expect(third.output).to.include(`is kept as ${join(data, kept)}`);
+    } finally {
+      await cluster.end();
+    }
+  });
+});

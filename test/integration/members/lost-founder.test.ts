@@ -1,0 +1,100 @@
+/**
+ * @module
+ * A node whose unit file says `--bootstrap --peer …`: at its first start, and after its directory was lost.
+ */
+
+import { rm } from "node:fs/promises";
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { eventually, fetchJson, type NodeProcess, ProcessCluster } from "../../support/cluster/node-process.ts";
+
+async function put({ url }: NodeProcess, key: string, timeout = "5s"): Promise<Response> {
+  return await fetch(`${url}/key/${key}`, { method: "PUT", body: "1", headers: { "balsa-timeout": timeout } });
+}
+
+async function votersAt({ url }: NodeProcess): Promise<number> {
+  const { members } = await fetchJson(`${url}/status`);
+  return (members as { role: string }[]).filter(({ role }) => role === "voter").length;
+}
+
+describe("a founder that is told of its peers", function () {
+  this.timeout(90_000);
+  let cluster: ProcessCluster;
+  let nodes: readonly [NodeProcess, NodeProcess, NodeProcess];
+
+  beforeEach(async () => {
+    cluster = await ProcessCluster.create(3);
+    nodes = cluster.nodes as unknown as typeof nodes;
+  });
+
+  afterEach(async () => {
+    await cluster.end();
+  });
+
+  function founding(): readonly string[] {
+    return ["--bootstrap", "--peer", nodes[1].url, "--peer", nodes[2].url];
+  }
+
+  it("is ready at once, and takes writes as soon as one of them has joined", async () => {
+    const [first, second, third] = nodes;
+    await first.start(...founding());
+    const early = put(first, "early", "30s");
+    await second.start("--join", first.url);
+    expect((await early).status).to.equal(204);
+    await third.start("--join", first.url);
+    expect(await votersAt(first)).to.equal(3);
+    await first.end("SIGKILL");
+    await first.start(...founding());
+    expect((await put(first, "later")).status).to.equal(204);
+  });
+
+  it("takes writes alone when it is started without them", async () => {
+    const [first] = nodes;
+    await first.start(...founding());
+    const refused = await put(first, "a", "200ms");
+    expect(((await refused.json()) as { detail: string }).detail).to.match(
+      /to use it without them, start it without --peer/,
+    );
+    await first.end("SIGTERM");
+    await first.start("--bootstrap");
+    expect((await put(first, "a")).status).to.equal(204);
+    await first.end("SIGTERM");
+    await first.start(...founding());
+    expect((await put(first, "b")).status).to.equal(204);
+  });
+
+  it("begins no second cluster when its directory is lost and its peers are down, and takes its old place", async () => {
+    const [first, second, third] = nodes;
+    await cluster.start();
+    expect((await put(first, "kept")).status).to.equal(204);
+    const { clusterId } = await fetchJson(`${second.url}/status`);
+    await Promise.all(nodes.map((node) => node.end("SIGKILL")));
+    await rm(first.addresses.data, { recursive: true });
+
+    await first.start(...founding());
+    const write = await put(first, "lost", "300ms");
+    expect(await write.json()).to.include({ status: 503, code: "NO_LEADER", outcome: "not-applied" });
+    const read = await fetch(`${first.url}/key/kept`, { headers: { "balsa-timeout": "300ms" } });
+    expect(read.status).to.equal(503);
+
+    await Promise.all([second.start(), third.start()]);
+    await eventually("it is a voter of its old cluster", async () => {
+      const status = await fetchJson(`${first.url}/status`).catch(() => undefined);
+      return status?.["clusterId"] === clusterId && status?.["revision"] !== 0 ? status : undefined;
+    });
+    expect(await (await fetch(`${first.url}/key/kept`)).text()).to.equal("1");
+    expect((await fetch(`${first.url}/key/lost`)).status).to.equal(404);
+    await eventually("it votes", async () => ((await votersAt(second)) === 3 ? true : undefined));
+  });
+
+  it("takes its old place at once when its peers are up", async () => {
+    const [first, second] = nodes;
+    await cluster.start();
+    expect((await put(first, "kept")).status).to.equal(204);
+    await first.end("SIGKILL");
+    await rm(first.addresses.data, { recursive: true });
+    await first.start(...founding());
+    expect(await (await fetch(`${first.url}/key/kept`)).text()).to.equal("1");
+    expect(await votersAt(second)).to.equal(3);
+  });
+});

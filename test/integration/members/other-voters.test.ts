@@ -1,0 +1,50 @@
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { expect } from "chai";
+import { afterEach, describe, it } from "mocha";
+import { type BalsaNode, startNode } from "../../../src/cluster/index.ts";
+import { refuseIfAnyRuns } from "../../../src/cluster/offline/other-voters.ts";
+import { makeAuthority, makeNodeCertificate } from "../../support/certificates.ts";
+import { failureOf } from "../../support/until.ts";
+
+describe("voters that still run", () => {
+  const open: { close(): unknown }[] = [];
+  afterEach(async () => {
+    for (const one of open.splice(0)) await one.close();
+  });
+
+  async function running(options: Parameters<typeof startNode>[0]): Promise<BalsaNode> {
+    const node = await startNode(options);
+    open.push(node);
+    await node.ready();
+    return node;
+  }
+
+  async function failureAt(httpAddr: string, clusterId: string): Promise<unknown> {
+    return await failureOf(refuseIfAnyRuns({ nodeId: "n1", clusterId }, [{ id: "n2", httpAddr }]));
+  }
+
+  it("are found with TLS and without it, and told from those of other clusters", async function () {
+    this.timeout(30_000);
+    const { cert, key } = makeNodeCertificate(makeAuthority(), "n2");
+    for (const tls of [undefined, { cert, key }]) {
+      const node = await running({ ...(tls === undefined ? {} : { tls }) });
+      const clusterId = String((await node.client.status(new URL(node.httpUrl)))["clusterId"]);
+      const { host } = new URL(node.httpUrl);
+      expect(String(await failureAt(host, clusterId))).to.include(`n2 answers at ${host}`);
+      expect(await failureAt(host, "another")).to.equal(undefined);
+    }
+  });
+
+  it("are believed to run where a node answers that does not say of which cluster it is", async () => {
+    const server = createServer((_, response) => {
+      response.writeHead(401).end(JSON.stringify({ code: "UNAUTHENTICATED" }));
+    }).listen(0, "127.0.0.1");
+    open.push(server);
+    await once(server, "listening");
+    expect(String(await failureAt(`127.0.0.1:${(server.address() as AddressInfo).port}`, "c"))).to.include(
+      "n2 answers at",
+    );
+  });
+});

@@ -1,0 +1,61 @@
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
+import { startCluster, startNode } from "../../../src/cluster/index.ts";
+import { failureOf } from "../../support/until.ts";
+
+describe("a node that was replaced and runs on", function () {
+  this.timeout(60_000);
+
+  it("acknowledges nothing for the one in its place, which keeps its own log through restarts", async () => {
+    const data = await mkdtemp(join(tmpdir(), "balsa-replaced-"));
+    await using cluster = await startCluster();
+    await cluster.transfer("n1");
+    const { client, httpUrl: url } = cluster.node("n1");
+    for (let round = 0; round < 50; round += 1) await client.put(`before/${round}`, "x");
+    await client.members.remove("n3");
+    await using next = await startNode({ id: "n3", data, begin: { kind: "join", url, learner: false } });
+    await next.ready();
+    await client.put("a", "1");
+
+    await next.crash();
+    await cluster.partition(["n2"]);
+    const failure = await client.put("a", "2", { timeoutMs: 1_000 }).then(
+      () => null,
+      (cause: unknown) => cause,
+    );
+    expect(failure, "the process that n3 was before is no voter").to.be.instanceOf(BalsaError);
+
+    await using again = await startNode({
+      id: "n3",
+      data,
+      begin: { kind: "continue" },
+      http: new URL(next.httpUrl).host,
+      raft: next.raftAddr,
+    });
+    await again.ready();
+    await again.client.put("a", "3");
+    expect(await again.client.getText("a")).to.equal("3");
+    await again.close();
+    await rm(data, { recursive: true });
+  });
+
+  it("ends by itself, and says why", async () => {
+    const quick = { tickMs: 20, electionTimeoutTicks: 6 };
+    const data = await mkdtemp(join(tmpdir(), "balsa-replaced-"));
+    await using cluster = await startCluster(quick);
+    const old = cluster.node("n3");
+    const { client, httpUrl: url } = cluster.node("n1");
+    await client.put("a", "1");
+    await client.members.remove("n3");
+    await using next = await startNode({ ...quick, id: "n3", data, begin: { kind: "join", url, learner: false } });
+    await next.ready();
+    expect(String(await failureOf(old.closed))).to.match(/^StartError: another data directory is n3 in its cluster/);
+    expect(await next.client.getText("a")).to.equal("1");
+    await next.close();
+    await rm(data, { recursive: true });
+  });
+});

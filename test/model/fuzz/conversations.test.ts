@@ -1,0 +1,111 @@
+import { connect, Socket } from "node:net";
+import { expect } from "chai";
+import { after, before, describe, it } from "mocha";
+import { RequestReader } from "../../../src/server/http/fast-path/request.ts";
+import { ask } from "../../support/server/client.ts";
+import { baseConfig, FakeNode } from "../../support/server/fake-node.ts";
+import { type Conversation, conversation } from "./conversations.ts";
+import { fuzzSeed, Random } from "./random.ts";
+
+const cases = Number(process.env["BALSA_FUZZ_CASES"] ?? 400);
+
+const lastAnswer = "\r\nConnection: close\r\n";
+
+/** How many answers, to requests of these methods, are whole in `received`. */
+function wholeAnswers(received: string, methods: readonly string[]): number {
+  const text = received.replaceAll("HTTP/1.1 100 Continue\r\n\r\n", "");
+  let at = 0;
+  for (const [answers, method] of methods.entries()) {
+    const headEnd = text.indexOf("\r\n\r\n", at) + 4;
+    if (headEnd < 4) return answers;
+    const length = /\r\nContent-Length: (\d+)/.exec(text.slice(at, headEnd))?.[1] ?? 0;
+    at = headEnd + (method === "HEAD" ? 0 : Number(length));
+    if (at > text.length) return answers;
+  }
+  return methods.length;
+}
+
+/** Without what says when it was answered. */
+function timeless(answers: string): string {
+  return answers.replaceAll(/(Date|Balsa-Age-Ms): [^\r]*/g, "$1");
+}
+
+/**
+ * Sends all of it, each step when the one before is answered, and gives what came back. `cutAt` says after how many bytes of
+ * a step the server is let read, before the others come; 0 for a step that is sent whole.
+ */
+async function talk(port: number, { steps, rest }: Conversation, cutAt: (step: number) => number): Promise<string> {
+  let received = "";
+  const socket = connect({ port, host: "127.0.0.1", noDelay: true });
+  const closed = new Promise<void>((resolve) => {
+    socket.on("close", () => resolve());
+  });
+  let look = (): void => undefined;
+  socket.on("data", (bytes: Buffer) => {
+    received += bytes.toString("latin1");
+    look();
+  });
+  // A server that has refused may close while the client still sends.
+  socket.on("error", () => undefined);
+  const asked: string[] = [];
+  for (const [step, { bytes, methods }] of steps.entries()) {
+    const cut = cutAt(step);
+    if (cut > 0) {
+      socket.write(bytes.subarray(0, cut));
+      // The server reads what has come before it answers what came later.
+      await ask(port, "GET", "/livez");
+    }
+    if (!socket.writable) break;
+    asked.push(...methods);
+    const answered = new Promise<void>((resolve) => {
+      look = () => {
+        if (wholeAnswers(received, asked) === asked.length) resolve();
+      };
+    });
+    socket.write(bytes.subarray(cut));
+    look();
+    await Promise.race([answered, closed]);
+    // An answer may come before the last bytes are read.
+    if (cut > 0) await ask(port, "GET", "/livez");
+    if (received.includes(lastAnswer)) break;
+  }
+  // Whether a server reads what comes behind its last answer is chance.
+  socket.end(received.includes(lastAnswer) ? "" : rest);
+  await closed;
+  return timeless(received);
+}
+
+describe(`conversations in the quick lane and with node:http (BALSA_FUZZ_SEED=${fuzzSeed})`, () => {
+  let [quick, plain]: FakeNode[] = [];
+
+  before(async () => {
+    [quick, plain] = await Promise.all([0, 1].map(() => FakeNode.start({ defaultTimeoutMs: 300 })));
+    quick?.hearLeader();
+    plain?.hearLeader();
+  });
+
+  after(() => Promise.all([quick?.stop(), plain?.stop()]));
+
+  it("are answered the same, and leave the same state", async () => {
+    if (quick === undefined || plain === undefined) throw new Error("not started");
+    const random = new Random(fuzzSeed);
+    const reader = new RequestReader(new Socket(), baseConfig.headerBytesMax);
+    let [steps, taken] = [0, 0];
+    for (let count = 1; count <= cases; count++) {
+      const said = conversation(random);
+      const cuts = said.steps.map(({ bytes }) => (random.below(8) > 0 ? 0 : random.below(bytes.length)));
+      const [answers, expected] = await Promise.all([
+        talk(quick.port, said, (step) => cuts[step] ?? 0),
+        // A request that has begun and is not whole is node:http's, and the connection with it.
+        talk(plain.port, said, (step) => (step === 0 ? 1 : 0)),
+      ]);
+      const words = [...said.steps.map(({ bytes }) => bytes), said.rest].map((bytes) => bytes.toString("latin1"));
+      expect(answers, `conversation ${count}: ${JSON.stringify(words)}`).to.equal(expected);
+      steps += said.steps.length;
+      taken += said.steps.filter(({ bytes }) => reader.read(bytes) !== undefined).length;
+    }
+    expect(taken / steps, "share of steps that the lane takes").to.be.above(0.3);
+    const [left, right] = await Promise.all([quick, plain].map(({ port }) => ask(port, "GET", "/keys?prefix=")));
+    expect(left?.body.toString()).to.equal(right?.body.toString());
+  }).timeout(60_000);
+});

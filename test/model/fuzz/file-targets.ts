@@ -1,0 +1,148 @@
+/**
+ * @module
+ * Parsers that read a file by its name: snapshots, backups, tables of LevelDB, the identity of a directory.
+ */
+
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { isMainThread } from "node:worker_threads";
+import { Level } from "level";
+import { emptyMeta } from "../../../src/kv/rows/meta.ts";
+import { type BackupBlock, readBackup } from "../../../src/storage/backup/backup-file.ts";
+import { openDataDirectory, writeIdentity } from "../../../src/storage/directory/data-directory.ts";
+import { WitnessFile } from "../../../src/storage/directory/witness-file.ts";
+import { inspectSnapshot } from "../../../src/storage/snapshot/job.ts";
+import { inlineJobs } from "../../../src/storage/snapshot/jobs.ts";
+import { writeSnapshot } from "../../../src/storage/snapshot/write-snapshot.ts";
+import { stateDatabaseOptions } from "../../../src/storage/state/database-options.ts";
+import { MemoryStateStorage } from "../../../src/storage/state/memory-state-storage.ts";
+import { inspectTable } from "../../../src/storage/state/verify/table-file.ts";
+import { snapshotAt } from "../../unit/storage/log/fixtures.ts";
+import { sampleBackup } from "./disk-targets.ts";
+import { refused, type Target } from "./target.ts";
+
+/** Of the process. Its threads are given its environment, and one that is terminated removes nothing. */
+const shared = (process.env["BALSA_FUZZ_DIRECTORY"] ??= realpathSync(mkdtempSync(join(tmpdir(), "balsa-fuzz-"))));
+const scratch = mkdtempSync(join(shared, "thread-"));
+if (isMainThread) process.once("exit", () => rmSync(shared, { recursive: true, force: true }));
+const file = join(scratch, "file");
+const incarnation = "0123456789abcdef0123456789abcdef";
+/** Of a table: its end says only where things are, partly with bytes that mean nothing. */
+const footerBytes = 48;
+
+export const fileTargets: readonly Target[] = [
+  {
+    name: "snapshots",
+    valid: [await sampleSnapshot()],
+    read: (bytes) => {
+      writeFileSync(file, bytes);
+      return inspectSnapshot(file).header === null ? refused : bytes;
+    },
+    isSealed: true,
+    isSlow: true,
+  },
+  {
+    name: "backups",
+    valid: [sampleBackup()],
+    read: async (bytes) => {
+      writeFileSync(file, bytes);
+      const blocks: BackupBlock[] = [];
+      try {
+        return [await readBackup(file, (block) => void blocks.push(block)), blocks];
+      } catch (error) {
+        if (error instanceof Error && error.name === "BackupFormatError") return refused;
+        throw error;
+      }
+    },
+    isSealed: true,
+    isSlow: true,
+  },
+  {
+    name: "tables of LevelDB",
+    valid: [await sampleTable()],
+    read: (bytes) => {
+      writeFileSync(file, bytes);
+      return inspectTable(file) === null ? bytes.subarray(0, bytes.byteLength - footerBytes) : refused;
+    },
+    isSealed: true,
+    isSlow: true,
+  },
+  {
+    name: "what other disks held",
+    valid: [await sampleWitness()],
+    read: async (bytes) => {
+      writeFileSync(file, bytes);
+      return (await new WitnessFile(file, incarnation).read()) ?? refused;
+    },
+    isSealed: true,
+    isSlow: true,
+  },
+  {
+    name: "identities of directories",
+    valid: [await sampleIdentity()],
+    read: async (bytes) => {
+      const directory = join(scratch, "directory");
+      mkdirSync(directory, { recursive: true });
+      writeFileSync(join(directory, "identity.json"), bytes);
+      try {
+        return (await openDataDirectory(directory, { nodeId: "n1" })).identity;
+      } catch (error) {
+        if (error instanceof Error && ["StartError", "StorageError"].includes(error.name)) return refused;
+        throw error;
+      }
+    },
+    isSealed: true,
+    isSlow: true,
+  },
+];
+
+async function sampleWitness(): Promise<Uint8Array> {
+  await new WitnessFile(file, incarnation).write({
+    start: { number: 7, token: 2 ** 46 },
+    startsBefore: [{ number: 6, token: 5 }],
+    isSetBack: false,
+    committedChange: { term: 2, index: 7 },
+    floor: { term: 2, index: 9 },
+    witnessed: [
+      { nodeId: "n2", incarnation: "b", start: { number: 4, token: 77 }, reach: { term: 3, index: 2 ** 34 } },
+    ],
+  });
+  return Uint8Array.from(readFileSync(file));
+}
+
+async function sampleSnapshot(): Promise<Uint8Array> {
+  const storage = new MemoryStateStorage();
+  const meta = { ...emptyMeta, appliedIndex: 7, appliedTerm: 2, time: 1_007 };
+  const rows = Array.from({ length: 20 }, (_, at) => ({ key: Uint8Array.of(1, at), value: Buffer.from(`row ${at}`) }));
+  await storage.write(rows);
+  await writeSnapshot(file, { metadata: snapshotAt(7, 2), meta }, storage.snapshot(), inlineJobs, () => false);
+  return Uint8Array.from(readFileSync(file));
+}
+
+async function sampleTable(): Promise<Uint8Array> {
+  const path = join(scratch, "level");
+  const open = async (): Promise<Level<Uint8Array, Uint8Array>> => {
+    const database = new Level<Uint8Array, Uint8Array>(path, { ...stateDatabaseOptions });
+    await database.open();
+    return database;
+  };
+  const database = await open();
+  for (let at = 0; at < 40; at += 1) await database.put(Buffer.from(`key ${at}`), new Uint8Array(300).fill(at));
+  await database.close();
+  await (await open()).close(); // It makes a table of its journal.
+  const name = readdirSync(path).find((entry) => entry.endsWith(".ldb")) ?? "";
+  return Uint8Array.from(readFileSync(join(path, name)));
+}
+
+async function sampleIdentity(): Promise<Uint8Array> {
+  const path = join(scratch, "identity");
+  const directory = await openDataDirectory(path, { nodeId: "n1" });
+  await writeIdentity(directory, {
+    nodeId: "n1",
+    clusterId: "c1",
+    incarnation,
+    begin: { kind: "bootstrap" },
+  });
+  return Uint8Array.from(readFileSync(join(path, "identity.json")));
+}

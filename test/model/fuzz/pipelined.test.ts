@@ -1,0 +1,101 @@
+import { connect } from "node:net";
+import { expect } from "chai";
+import { after, before, describe, it } from "mocha";
+import type { Propose } from "../../../src/actors/protocol/ingress-raft.ts";
+import { ask } from "../../support/server/client.ts";
+import { FakeNode } from "../../support/server/fake-node.ts";
+import { fuzzSeed, Random } from "./random.ts";
+
+const connections = Number(process.env["BALSA_FUZZ_CASES"] ?? 60);
+const read = "GET /key/none?level=stale HTTP/1.1\r\nHost: localhost\r\n\r\n";
+
+/** A node that keeps writes until it is told to answer. */
+class SlowNode {
+  readonly node: FakeNode;
+  /** While false, each write is answered at once. */
+  isSlow = true;
+  readonly #held: Propose[] = [];
+
+  constructor(node: FakeNode) {
+    this.node = node;
+    node.onMessage = (message) => {
+      if (!this.isSlow || message.kind !== "propose") return false;
+      this.#held.push(message);
+      return true;
+    };
+  }
+
+  answer(): void {
+    for (const proposal of this.#held.splice(0)) this.node.acceptAndApply(proposal);
+  }
+}
+
+/** No part of a value is like another, so parts that changed places show. */
+function valueOf(random: Random): string {
+  const parts = Array.from({ length: random.pick([0, 1, 20, 400, 4000]) }, (_, at) => at.toString(36));
+  return parts.join(" ");
+}
+
+/**
+ * Sends the first request, and then the others in pieces, wherever they are cut. Mostly the server reads a piece before the
+ * next is sent; meanwhile answers come, or not.
+ */
+async function sendInPieces(slow: SlowNode, [first = "", ...others]: string[], random: Random): Promise<string> {
+  const { port } = slow.node;
+  const socket = connect({ port, host: "127.0.0.1", noDelay: true });
+  let received = "";
+  socket.on("data", (bytes: Buffer) => {
+    received += bytes.toString("latin1");
+  });
+  const closed = new Promise((resolve) => {
+    socket.on("close", resolve);
+  });
+  slow.isSlow = true;
+  socket.write(first);
+  await ask(port, "GET", "/livez");
+  const text = others.join("");
+  for (let at = 0; at < text.length; ) {
+    const end = at + 1 + random.below(random.pick([10, 300, 20_000]));
+    socket.write(text.slice(at, end));
+    at = end;
+    if (random.below(3) > 0) await ask(port, "GET", "/livez");
+    if (random.below(4) === 0) slow.answer();
+  }
+  slow.isSlow = false;
+  slow.answer();
+  socket.end();
+  await closed;
+  return received;
+}
+
+describe(`requests that are sent before earlier ones are answered (BALSA_FUZZ_SEED=${fuzzSeed})`, () => {
+  let slow: SlowNode;
+
+  before(async () => {
+    slow = new SlowNode(await FakeNode.start());
+    slow.node.hearLeader();
+  });
+
+  after(() => slow.node.stop());
+
+  it("are all answered, and each value has its own bytes in their order", async () => {
+    const random = new Random(fuzzSeed);
+    for (let count = 0; count < connections; count++) {
+      const values = new Map<string, string>();
+      const requests = Array.from({ length: 1 + random.below(random.pick([3, 60])) }, (_, at) => {
+        // Between writes and reads, the later ones wait.
+        if (random.below(6) === 0) return read;
+        const [path, value] = [`/key/${count}-${at}`, valueOf(random)];
+        values.set(path, value);
+        return `PUT ${path} HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${value.length}\r\n\r\n${value}`;
+      });
+      const answers = await sendInPieces(slow, requests, random);
+      const expected = requests.map((request) => `HTTP/1.1 ${request === read ? 404 : 204}`);
+      expect(answers.match(/HTTP\/1\.1 \d+/g), `connection ${count}`).to.deep.equal(expected);
+      for (const [path, value] of values) {
+        const { body } = await ask(slow.node.port, "GET", `${path}?level=stale`);
+        expect(body.toString(), path).to.equal(value);
+      }
+    }
+  }).timeout(60_000);
+});

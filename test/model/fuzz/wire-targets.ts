@@ -1,0 +1,157 @@
+/**
+ * @module
+ * Parsers of what comes from other nodes and threads.
+ */
+
+import { parseFrame } from "../../../src/actors/transport/incoming-link.ts";
+import {
+  encodeSnapshotAck,
+  encodeSnapshotChunk,
+  parseSnapshotAck,
+  parseSnapshotChunk,
+} from "../../../src/actors/transport/snapshot-frame.ts";
+import { encodeFrame, lengthBytes } from "../../../src/actors/transport/wire/frame.ts";
+import {
+  encodeHello,
+  encodeHelloAnswer,
+  parseHello,
+  parseHelloAnswer,
+} from "../../../src/actors/transport/wire/handshake.ts";
+import { defaultLinkLimits } from "../../../src/actors/transport/wire/limits.ts";
+import { type PeerMessage, peerMessageToWire } from "../../../src/actors/transport/wire/message-parser.ts";
+import { messageToWire } from "../../../src/actors/transport/wire/message-writer.ts";
+import { decodeUntrusted, encode } from "../../../src/base/cbor/codec.ts";
+import { defaultCodecLimits } from "../../../src/base/cbor/well-formed.ts";
+import type { Operation } from "../../../src/kv/command.ts";
+import { decodeCommand, encodeCommand } from "../../../src/storage/format/command.ts";
+import { configurationFromWire, configurationToWire } from "../../../src/storage/format/configuration.ts";
+import { defaultEntryLimits, encodeEntries, entriesFromPeer } from "../../../src/storage/format/entries.ts";
+import {
+  sampleConfiguration,
+  sampleEntries,
+  sampleMessages,
+  sampleServices,
+} from "../../unit/actors/transport/sample.ts";
+import { orRefused, refused, type Target } from "./target.ts";
+
+const malformed = ["CodecError", "PeerProtocolError"];
+const context = { limits: defaultLinkLimits, keeper: { nodeId: "n1" } };
+const [key, value] = [Buffer.from("key"), Buffer.from("value")];
+const none = { kind: "none" } as const;
+
+const operations: readonly Operation[] = [
+  { kind: "put", key, value, leaseId: 0, condition: none },
+  { kind: "put", key, value, leaseId: 0, ttlMs: 30_000, condition: { kind: "modRevision", revision: 7 } },
+  { kind: "putAll", pairs: [{ key, value }] },
+  { kind: "delete", key, condition: { kind: "present" } },
+  { kind: "deleteRange", range: { from: key, to: null } },
+  {
+    kind: "txn",
+    transaction: {
+      compares: [{ key, target: "value", operator: "=", operand: value }],
+      success: [{ kind: "get", key }],
+      failure: [{ kind: "range", range: { from: key, to: value }, order: "desc", limit: 3, values: true }],
+    },
+  },
+  { kind: "leaseGrant", ttlMs: 5_000 },
+  { kind: "leaseKeepAlive", leaseIds: [128, 256] },
+  { kind: "leaseRevoke", leaseId: 128 },
+  { kind: "compact", revision: 9 },
+  { kind: "setting", space: "caches", name: key, value, expected: "absent" },
+];
+
+const messages: readonly PeerMessage[] = [
+  ...sampleMessages("n2", "n1").map((message): PeerMessage => ({ kind: "core", message, entries: undefined })),
+  ...sampleServices.map((message): PeerMessage => ({ kind: "service", message })),
+];
+
+const hello = {
+  clusterId: "c1",
+  from: "n2",
+  to: "n1",
+  incarnation: "0123456789abcdef0123456789abcdef",
+  purpose: "messages",
+  raftAddr: "127.0.0.1:9092",
+  voteHoldMs: 0,
+  levelMax: 1,
+  level: 1,
+} as const;
+
+export const wireTargets: readonly Target[] = [
+  {
+    name: "cbor",
+    valid: [
+      ...sampleMessages("n1", "n2").map((message) => encode([messageToWire(message, undefined)])),
+      encode({ a: [1, { b: "c" }], d: new Uint8Array(9), e: null, f: [true, -(2 ** 40), 0.1] }),
+    ],
+    read: (bytes) => orRefused(malformed, () => decodeUntrusted(bytes, defaultCodecLimits)),
+    write: encode,
+  },
+  {
+    name: "entries",
+    valid: [encodeEntries(sampleEntries)],
+    read: (bytes) => orRefused(malformed, () => entriesFromPeer(bytes, 8, defaultEntryLimits)),
+    write: encodeEntries,
+  },
+  {
+    name: "commands",
+    valid: [
+      ...operations.map((operation) => encodeCommand({ origin: 7, sequence: 3, operation })),
+      ...operations.map((operation) =>
+        encodeCommand({ origin: 7, sequence: 3, principal: { token: key, index: 5 }, operation }),
+      ),
+    ],
+    read: (bytes) => orRefused(["CommandFormatError", "CommandLimitError"], () => decodeCommand(bytes)),
+    write: encodeCommand,
+  },
+  {
+    name: "configurations",
+    valid: [encode(configurationToWire(sampleConfiguration))],
+    read: (bytes) => orRefused(malformed, () => configurationFromWire(decodeUntrusted(bytes, defaultCodecLimits))),
+    write: (configuration) => encode(configurationToWire(configuration)),
+  },
+  {
+    name: "frames",
+    valid: [...messages.map((message) => bodyOf([peerMessageToWire(message)])), bodyOf([])],
+    read: (bytes) => orRefused(malformed, () => parseFrame(bytes, "n2", context)),
+    write: (parsed: readonly PeerMessage[]) => bodyOf(parsed.map(peerMessageToWire)),
+  },
+  {
+    name: "hellos",
+    valid: [encodeHello(hello).subarray(lengthBytes), encodeHello(hello, 2).subarray(lengthBytes)],
+    read: (bytes) => {
+      const parsed = parseHello(bytes);
+      return "code" in parsed ? refused : parsed;
+    },
+    write: (parsed: ReturnType<typeof parseHello>) =>
+      "code" in parsed ? new Uint8Array(0) : encodeHello(parsed, parsed.version).subarray(lengthBytes),
+  },
+  {
+    name: "answers to hellos",
+    valid: [
+      encodeHelloAnswer({ accepted: true, nodeId: "n1", incarnation: hello.incarnation, levelMax: 1 }),
+      encodeHelloAnswer({ accepted: false, code: "wrongCluster", detail: "it is of another cluster" }),
+    ].map((frame) => frame.subarray(lengthBytes)),
+    // What is none reads as a refusal by nobody.
+    read: (bytes) => {
+      const answer = parseHelloAnswer(bytes);
+      return !answer.accepted && answer.version === undefined ? refused : answer;
+    },
+  },
+  {
+    name: "chunks of snapshots",
+    valid: encodeSnapshotChunk({ offset: 5, bytes: value, last: true }, 1_000).map((frame) => frame.slice(lengthBytes)),
+    read: (bytes) => orRefused(malformed, () => parseSnapshotChunk(bytes, context)),
+    write: (chunk) => Buffer.concat(encodeSnapshotChunk(chunk, 1_000_000)).subarray(lengthBytes),
+  },
+  {
+    name: "answers to chunks",
+    valid: [encodeSnapshotAck({ offset: 2 ** 40, accepted: true }).subarray(lengthBytes)],
+    read: (bytes) => orRefused(malformed, () => parseSnapshotAck(bytes, context)),
+    write: (ack) => encodeSnapshotAck(ack).subarray(lengthBytes),
+  },
+];
+
+function bodyOf(wires: readonly unknown[]): Uint8Array {
+  return encodeFrame(wires).subarray(lengthBytes);
+}

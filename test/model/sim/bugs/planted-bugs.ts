@@ -1,0 +1,390 @@
+/**
+ * @module
+ * Bugs that others had, each one line of production changed. They are put into a copy of the compiled code, so that
+ * what is built for use knows no switch for them; the simulator must find every one.
+ */
+
+export interface PlantedBug {
+  readonly name: string;
+  /** Below `dist/src`, without `.js`. */
+  readonly file: string;
+  /** In the compiled file exactly once. */
+  readonly text: string;
+  readonly replacement: string;
+}
+
+const core: readonly PlantedBug[] = [
+  {
+    name: "an entry of an old term is committed by counting",
+    file: "raft/replication/commit",
+    text: "if (index <= log.commitIndex || termAt(log, index) !== state.currentTerm)",
+    replacement: "if (index <= log.commitIndex)",
+  },
+  {
+    name: "a vote is sent before it is durable",
+    file: "raft/election/vote",
+    text: 'sendAfterWrite(state, { kind: "requestVoteResponse", from: id, to: request.from, term, voteGranted, committed });',
+    replacement:
+      'state.outbox.messages.push({ kind: "requestVoteResponse", from: id, to: request.from, term, voteGranted, committed });',
+  },
+  {
+    name: "what a replaced node says counts for the one in its place",
+    file: "raft/members/incarnation",
+    text: "return known === incarnation;",
+    replacement: "return true;",
+  },
+  {
+    name: "a message leaves before its term is durable",
+    file: "raft/log/writes",
+    text: "hold(state, outbox.messages, writes.termWriteId, ready);",
+    replacement: "hold(state, outbox.messages, 0, ready);",
+  },
+  {
+    name: "entries are acknowledged before they are durable",
+    file: "raft/log/writes",
+    text: "hold(state, outbox.afterWrite, writes.lastWriteId, ready);",
+    replacement: "hold(state, outbox.afterWrite, writes.termWriteId, ready);",
+  },
+  {
+    name: "a late persisted of the same index blesses another term",
+    file: "raft/log/writes",
+    text: "write.coveredIndex = Math.min(write.coveredIndex, index - 1);",
+    replacement: "write.coveredIndex = Math.min(write.coveredIndex, write.lastIndex);",
+  },
+  {
+    name: "term and index are compared as two conditions",
+    file: "raft/election/vote",
+    text: "return a.term > b.term || (a.term === b.term && a.index >= b.index);",
+    replacement: "return a.term >= b.term && a.index >= b.index;",
+  },
+  {
+    name: "a shorter log is elected",
+    file: "raft/election/vote",
+    text: "return a.term > b.term || (a.term === b.term && a.index >= b.index);",
+    replacement: "return a.term >= b.term;",
+  },
+  {
+    name: "a node votes twice in a term",
+    file: "raft/election/vote",
+    text: "(state.votedFor === null && state.leaderId === null)",
+    replacement: "state.leaderId === null",
+  },
+  {
+    name: "votes of an earlier term are counted",
+    file: "raft/term",
+    text: "if (message.term < state.currentTerm) {",
+    replacement: 'if (message.term < state.currentTerm && message.kind !== "requestVoteResponse") {',
+  },
+  {
+    name: "a late, shorter append truncates what matches",
+    file: "raft/replication/append-entries",
+    text: "if (index > log.lastIndex || termAt(log, index) !== term)",
+    replacement: "if (index > 0)",
+  },
+  {
+    name: "the term of the previous entry is not compared",
+    file: "raft/replication/append-entries",
+    text: "if (termAt(log, prevLogIndex) !== prevLogTerm)",
+    replacement: "if (termAt(log, prevLogIndex) === null)",
+  },
+  {
+    name: "a heartbeat exposes a commit index beyond the match",
+    file: "raft/replication/heartbeat-request",
+    text: "const leaderCommit = Math.min(progress.matchIndex, log.commitIndex);",
+    replacement: "const leaderCommit = log.commitIndex;",
+  },
+  {
+    name: "a heartbeat exposes a commit index beyond the match of who is sent a snapshot",
+    file: "raft/replication/heartbeat-request",
+    text: "const leaderCommit = Math.min(progress.matchIndex, log.commitIndex);",
+    replacement:
+      'const leaderCommit = progress.kind === "snapshot" ? log.commitIndex : Math.min(progress.matchIndex, log.commitIndex);',
+  },
+  {
+    name: "matchIndex goes back on reordered answers",
+    file: "raft/replication/progress",
+    text: "if (matchIndex <= progress.matchIndex)",
+    replacement: "if (matchIndex === progress.matchIndex)",
+  },
+  {
+    name: "a leader counts its own entries before they are durable",
+    file: "raft/step",
+    text: "advanceMatch(own, state.log.persistedIndex)",
+    replacement: "advanceMatch(own, state.log.lastIndex)",
+  },
+  {
+    name: "entries are applied ahead of the own log",
+    file: "raft/log/log",
+    text: "return Math.min(log.commitIndex, log.persistedIndex);",
+    replacement: "return log.commitIndex;",
+  },
+  {
+    name: "cluster time begins anew with each leader",
+    file: "raft/replication/append-own",
+    text: "return state.electedAt + state.ticksSinceElected * state.options.tickMs;",
+    replacement: "return state.ticksSinceElected * state.options.tickMs;",
+  },
+  {
+    name: "uncommitted bytes leak from their counter",
+    file: "raft/apply",
+    text: "state.uncommittedBytes = Math.max(0, state.uncommittedBytes - bytes);",
+    replacement: "state.uncommittedBytes = Math.max(0, state.uncommittedBytes);",
+  },
+  {
+    name: "a forward that arrives twice is appended twice",
+    file: "raft/proposal",
+    text: "if (proposalId <= (lastIds.get(series) ?? -1))",
+    replacement: "if (proposalId < 0)",
+  },
+];
+
+const laggards: readonly PlantedBug[] = [
+  {
+    name: "a member that lags acknowledges whatever its state lacks",
+    file: "raft/replication/acknowledge",
+    text: "> options.unappliedBytesMax",
+    replacement: "> Number.POSITIVE_INFINITY",
+  },
+  {
+    name: "a member that lags takes nothing that begins below its commit index",
+    file: "raft/replication/append-entries",
+    text: "if (known <= 0 || entries.length <= known)",
+    replacement: "if (known < Number.POSITIVE_INFINITY)",
+  },
+  {
+    name: "a member that lags gets one snapshot after the other",
+    file: "raft/replication/snapshot",
+    text: "const reached = member.matchIndex >= log.startIndex ? member.matchIndex : member.nextIndex - 1;",
+    replacement: "const reached = member.matchIndex;",
+  },
+];
+
+const members: readonly PlantedBug[] = [
+  {
+    name: "a majority is counted over the union of joint halves",
+    file: "raft/members/quorum",
+    text: ": Math.min(incoming, majorityReached(halves.votersOutgoing, acknowledged));",
+    replacement: ": majorityReached([...new Set([...halves.voters, ...halves.votersOutgoing])], acknowledged);",
+  },
+  {
+    name: "a second change begins before the first is applied",
+    file: "raft/members/membership",
+    text: "return state.pendingConfigurationIndex > state.log.appliedIndex || !hasCommittedInTerm(state);",
+    replacement: "return !hasCommittedInTerm(state);",
+  },
+  {
+    name: "a change begins before an entry of its term is committed",
+    file: "raft/members/membership",
+    text: "return state.pendingConfigurationIndex > state.log.appliedIndex || !hasCommittedInTerm(state);",
+    replacement: "return state.pendingConfigurationIndex > state.log.appliedIndex;",
+  },
+  {
+    name: "old membership after a snapshot",
+    file: "raft/replication/snapshot",
+    text: "switchConfiguration(state, snapshot.configuration);",
+    replacement: "switchConfiguration(state, state.configuration);",
+  },
+  {
+    name: "what others call committed is taken over unseen",
+    file: "raft/election/vote",
+    text: "if (termAt(state.log, committed.index) === committed.term)",
+    replacement: "if (committed.index <= state.log.lastIndex)",
+  },
+  {
+    name: "a transfer to a dead target strands",
+    file: "raft/tick",
+    text: "state.transferee = null;",
+    replacement: "state.heartbeatElapsedTicks += 0;",
+  },
+  {
+    name: "a leader's entries are taken while a snapshot is installed",
+    file: "raft/replication/append-entries",
+    text: "if (state.installing !== null)\n        return;",
+    replacement: "",
+  },
+];
+
+const reads: readonly PlantedBug[] = [
+  {
+    name: "ReadIndex before an entry of the leader's own term is committed",
+    file: "raft/reads/read-index",
+    text: "if (reads.confirming.at(-1)?.round !== 0 || !hasCommittedInTerm(state))",
+    replacement: "if (reads.confirming.at(-1)?.round !== 0)",
+  },
+  {
+    name: "ReadIndex is answered from a confirmation that began before the ask",
+    file: "raft/reads/read-index",
+    text: "state.reads.confirming.push({ from, wireId, readIndex, round: 0 });",
+    replacement:
+      "state.reads.confirming.push({ from, wireId, readIndex, round: state.reads.confirming.at(-1)?.round ?? 0 });",
+  },
+  {
+    name: "a read is answered before the state has reached its index",
+    file: "actors/ingress/read-index",
+    text: "this.#granted.push({ readIndex: message.readIndex, reads: round.reads });",
+    replacement: "this.#granted.push({ readIndex: 0, reads: round.reads });",
+  },
+  {
+    name: "value and revision come from two moments",
+    file: "storage/state/level-state-view",
+    text: "return keyRead(this.#floor, record);",
+    replacement: 'return keyRead(this.#cells.get("revisionApplied"), record);',
+  },
+  {
+    name: "a row that was read is kept beyond its revision",
+    file: "storage/state/level-state-view",
+    text: "this.#kept.clear();",
+    replacement: "",
+  },
+];
+
+const actors: readonly PlantedBug[] = [
+  {
+    name: "a write is proposed again while its term lasts",
+    file: "actors/ingress/writes/proposals",
+    text: "if (batch.term !== 0 && batch.term < appliedTerm)",
+    replacement: "if (batch.term !== 0 && batch.term <= appliedTerm)",
+  },
+  {
+    name: "an unknown outcome is called certain",
+    file: "actors/ingress/writes/outcome",
+    text: "if (write.batch !== null || write.inDoubt)",
+    replacement: "if ((write.batch !== null && write.batch.term !== 0) || write.inDoubt)",
+  },
+  {
+    name: "results that a snapshot overtook are asked for again",
+    file: "actors/store/installation",
+    text: "overtakenTerm: snapshot.lastIncludedTerm,",
+    replacement: "overtakenTerm: 0,",
+  },
+  {
+    name: "a generation is shown as applied before its readers are there",
+    file: "actors/store/installation",
+    text: 'state.installation = { kind: "entering", snapshot, generation };',
+    replacement:
+      'state.installation = { kind: "entering", snapshot, generation }; state.outbox.applied = generation.meta;',
+  },
+  {
+    name: "a pending batch is hidden from readers",
+    file: "actors/store/carry-out",
+    text: 'board.set("pendingBatch", effects.pending.number);',
+    replacement: "",
+  },
+  {
+    name: "a pending batch is lost with its process",
+    file: "storage/state/verify/verify",
+    text: "await storage.write(batch.rows);",
+    replacement: ";",
+  },
+];
+
+const disk: readonly PlantedBug[] = [
+  {
+    name: "acknowledged before sync",
+    file: "storage/log/segments/segment-writer",
+    text: "await files.write(segmentName(last.number), last.end, bytes);",
+    replacement: "void files.write(segmentName(last.number), last.end, bytes);",
+  },
+  {
+    name: "what a killed process has left is believed before it is synced",
+    file: "storage/log/segments/segment-log",
+    text: "await this.#files.write(segmentName(last.number), lastWrite.position, bytes);",
+    replacement: "",
+  },
+  {
+    name: "a sweep removes an entry that counts",
+    file: "storage/log/segments/segment-log",
+    text: "afterIndex <= this.#durableStartIndex",
+    replacement: "afterIndex <= this.#durableStartIndex + 2",
+  },
+  {
+    name: "a record that is overwritten in part keeps its end, not its front",
+    file: "storage/log/segments/segment-change",
+    text: ".entries.slice(0, fromIndex - first);",
+    replacement: ".entries.slice(first - fromIndex);",
+  },
+];
+
+const leaseReads: readonly PlantedBug[] = [
+  {
+    name: "a leader's lease rests on heartbeats that nobody has answered",
+    file: "raft/reads/lease",
+    text: "lease.rounds.findLast(({ round }) => round <= answered);",
+    replacement: "lease.rounds.at(-1);",
+  },
+  {
+    name: "a leader's lease lasts longer than the word that it rests on",
+    file: "raft/reads/lease",
+    text: "const leasePart = 0.9;",
+    replacement: "const leasePart = 4;",
+  },
+];
+
+const model: readonly PlantedBug[] = [
+  {
+    name: "a write that is sent again is executed again",
+    file: "kv/machine/machine",
+    text: "if (known !== undefined)\n        return known;",
+    replacement: "if (known !== undefined && known.revision === execution.revision - 1)\n        return known;",
+  },
+  {
+    name: "a write that comes too late for its session is executed",
+    file: "kv/machine/write-session",
+    text: 'return "forgotten";',
+    replacement: "return undefined;",
+  },
+  {
+    name: "snapshots lack what is remembered of idempotency keys",
+    file: "storage/snapshot/format",
+    text: "return rowKey[0] !== rowPrefixes.batch && rowKey[0] !== rowPrefixes.meta;",
+    replacement:
+      "return ![rowPrefixes.batch, rowPrefixes.meta, rowPrefixes.session, rowPrefixes.sessionQueue].includes(rowKey[0]);",
+  },
+  {
+    name: "half of a refused transaction is applied",
+    file: "kv/machine/execute",
+    text: "return refusal === null ? () => stageDraft(execution, draft) : unchanged(refusal);",
+    replacement: `const changes = draft.changes.filter((change) => {
+      return refusal === null || change.kind === "delete" || change.record.leaseId === 0;
+    });
+    return function* () {
+      const made = yield* stageDraft(execution, { ...draft, changes });
+      return refusal === null ? made : { ...made, result: refusal };
+    };`,
+  },
+  {
+    name: "a lease may end by the time that the last leader gave it",
+    file: "kv/machine/lease",
+    text: "return Math.max(renewedTime, termStartTime) + ttlMs;",
+    replacement: "return renewedTime + ttlMs;",
+  },
+  {
+    name: "a lease ends although it was kept alive meanwhile",
+    file: "kv/machine/lease-end",
+    text: "return lease.renewal === renewal && time >= dueTimeOf(lease, termStartTime);",
+    replacement: "return true;",
+  },
+  {
+    name: "a lease lacks the tick in which it was renewed",
+    file: "actors/raft/step/tell-time",
+    text: "Math.max(0, clusterTime(core) - state.config.options.tickMs);",
+    replacement: "clusterTime(core);",
+  },
+  {
+    name: "a watch that goes on in the middle of a command loses the rest of it",
+    file: "storage/state/read/changes-reader",
+    text: "return one.revision > other.revision || (one.revision === other.revision && one.ordinal > other.ordinal);",
+    replacement: "return one.revision > other.revision;",
+  },
+];
+
+export const plantedBugs: readonly PlantedBug[] = [
+  ...core,
+  ...laggards,
+  ...members,
+  ...reads,
+  ...actors,
+  ...disk,
+  ...leaseReads,
+  ...model,
+];

@@ -1,0 +1,33 @@
+/**
+ * @module
+ * Bugs by which a token could do, or seem to have done, what it has no right to.
+ */
+
+import type { PlantedBug } from "./planted-bugs.ts";
+
+export const plantedTokens: readonly PlantedBug[] = [
+  {
+    name: "a token that was made anew under its name revives the one before",
+    file: "kv/machine/authorize",
+    text: "return setting?.index === index ?",
+    replacement: "return setting !== undefined ?",
+  },
+  {
+    name: "tokens that a snapshot lacks stay valid",
+    file: "actors/store/settings",
+    text: "whole: true",
+    replacement: "whole: false",
+  },
+  {
+    name: "a token ends a lease with the keys of others",
+    file: "kv/machine/authorize",
+    text: "if (yield* batch.leases.holdsKeyIn(leaseId, others))",
+    replacement: 'if ((yield* batch.leases.holdsKeyIn(leaseId, others)) && operation.kind === "put")',
+  },
+  {
+    name: "a lease takes keys outside its owner's prefixes",
+    file: "kv/machine/authorize",
+    text: "return ownsKey(lease.owner, key);",
+    replacement: "return true;",
+  },
+];

@@ -1,0 +1,59 @@
+/**
+ * @module
+ * The write session that the simulated clients share: the next one is opened once the last has many writes. So writes of
+ * one session are under way together, at different nodes, and come in any order.
+ */
+
+import type { Outcome } from "../../../../src/actors/ingress/request.ts";
+import type { Idempotency, Operation, SessionPlace } from "../../../../src/kv/command.ts";
+import { requestHashBytes, sessionIdBytes } from "../../../../src/kv/limits.ts";
+
+/** A few, so that there are several sessions in a run. */
+const writesPerSession = 40;
+
+interface Session {
+  readonly id: Uint8Array;
+  last: number;
+  readonly awaited: Set<number>;
+}
+
+/** A write's name, until `settle` is called. */
+export interface NumberedName {
+  readonly idempotency: Idempotency & { readonly place: SessionPlace };
+  /** Nobody sends the write again. */
+  readonly settle: () => void;
+}
+
+export class SimulatedSessions {
+  #session: Session | null = null;
+  #opened = 0;
+  #isOpening = false;
+
+  /** What is to be asked of a node to have a session; null while there is one, or one is on its way. */
+  opening(): { readonly operation: Operation; readonly onSettled: (outcome: Outcome | null) => void } | null {
+    if (this.#isOpening || this.#session !== null) return null;
+    this.#isOpening = true;
+    this.#opened += 1;
+    const id = Buffer.from(`s${this.#opened}`.padEnd(sessionIdBytes, "."));
+    const onSettled = (outcome: Outcome | null): void => {
+      this.#isOpening = false;
+      const isOpen = outcome?.kind === "applied" && outcome.result.kind === "sessionOpened";
+      if (isOpen) this.#session = { id, last: 0, awaited: new Set() };
+    };
+    return { operation: { kind: "sessionOpen", sessionId: id }, onSettled };
+  }
+
+  /** Null without a session. */
+  name(): NumberedName | null {
+    const session = this.#session;
+    if (session === null) return null;
+    const number = ++session.last;
+    session.awaited.add(number);
+    if (number === writesPerSession) this.#session = null;
+    const place = { number, awaited: Math.min(...session.awaited) };
+    return {
+      idempotency: { key: session.id, requestHash: new Uint8Array(requestHashBytes).fill(1), place },
+      settle: () => void session.awaited.delete(number),
+    };
+  }
+}

@@ -1,0 +1,158 @@
+/**
+ * @module
+ * What goes wrong with disks: they hang, fail, are full, and change what they hold.
+ */
+
+import { isJoint, levelOf } from "../../../../src/raft/members/configuration.ts";
+import { isBehind } from "../../../../src/raft/rollback/witness.ts";
+import type { Configuration } from "../../../../src/raft/types.ts";
+import type { Cluster } from "../cluster.ts";
+import type { Random } from "../random.ts";
+import type { FaultClass } from "../swarm.ts";
+import { isQuorum } from "../watch/quorum.ts";
+import type { World } from "../world.ts";
+import type { DiskImage, Machine } from "./machine.ts";
+
+export class DiskFaults {
+  readonly #cluster: Cluster;
+  readonly #world: World;
+  /** Does something so many microseconds later, unless the storm is over by then. */
+  readonly #after: (delayUs: number, work: () => void) => void;
+
+  constructor(cluster: Cluster, after: (delayUs: number, work: () => void) => void) {
+    this.#cluster = cluster;
+    this.#world = cluster.world;
+    this.#after = after;
+  }
+
+  inflictions(): Partial<Record<FaultClass, (random: Random) => void>> {
+    return {
+      hungDisk: (random) => this.#hang(random),
+      failingDisk: (random) => this.#fail(random),
+      fullDisk: (random) => this.#fill(random),
+      bitFlip: (random) => this.#flipBit(random),
+      oldImage: (random) => this.#setBack(random),
+    };
+  }
+
+  #machine(random: Random): Machine {
+    return random.pick([...this.#cluster.machines.values()]);
+  }
+
+  #hang(random: Random): void {
+    const machine = this.#machine(random);
+    const lengthUs = random.logUniform(50_000, 6_000_000);
+    this.#world.fault("hungDisk", machine.id, "forMs", [Math.round(lengthUs / 1000)], () => {
+      const untilUs = this.#world.now + lengthUs;
+      machine.disk.hang(untilUs);
+      this.#world.restlessUntil = Math.max(this.#world.restlessUntil, untilUs);
+    });
+  }
+
+  #fail(random: Random): void {
+    const machine = this.#machine(random);
+    const downUs = random.logUniform(50_000, 3_000_000);
+    const operations = random.chance(0.5) ? 1 : Number.POSITIVE_INFINITY;
+    this.#world.fault("failingDisk", machine.id, "", [], () => {
+      machine.disk.fail(operations);
+      // One that has failed its node is taken up again by somebody who looks after it.
+      this.#after(downUs, () => this.#cluster.start(machine));
+    });
+  }
+
+  /** Until somebody makes room; whoever starts the node before sees it end again with its first write. */
+  #fill(random: Random): void {
+    const machine = this.#machine(random);
+    const fullUs = random.logUniform(50_000, 4_000_000);
+    const impatientUs = fullUs * random.next();
+    this.#world.fault("fullDisk", machine.id, "forMs", [Math.round(fullUs / 1000)], () => {
+      machine.disk.isFull = true;
+      this.#after(impatientUs, () => this.#cluster.start(machine));
+      this.#after(fullUs, () => {
+        machine.disk.isFull = false;
+        this.#cluster.start(machine);
+      });
+    });
+  }
+
+  /** An old copy is put back, if that is what the others can notice: one at a time. */
+  #setBack(random: Random): void {
+    const machine = this.#machine(random);
+    const laterUs = random.logUniform(300_000, 5_000_000);
+    if (machine.log.isDamaged) return;
+    this.#world.fault("oldImage", machine.id, "afterMs", [Math.round(laterUs / 1000)], () => {
+      this.#cluster.end(machine, { withPower: false });
+      const image = machine.takeImage();
+      this.#cluster.start(machine);
+      // Worst is a copy when one voter is behind, and the leader, who knows most, is away.
+      const isWorst = random.chance(0.6);
+      const behindFromUs = Math.min(laterUs / 2, 600_000);
+      if (isWorst) this.#after(behindFromUs, () => this.#leaveBehind(machine, random, laterUs - behindFromUs));
+      this.#after(laterUs, () => {
+        if (!this.#isNoticed(machine, image)) return;
+        this.#cluster.end(machine, { withPower: false });
+        this.#world.coverage.sometimes("a disk was set back");
+        this.#world.trace.note("set back", machine.id, "to term index", image.reach.term, image.reach.index);
+        image.putBack();
+        if (isWorst) this.#endLeader(random);
+        this.#cluster.start(machine);
+      });
+    });
+  }
+
+  /** Another voter than the leader hears nobody. */
+  #leaveBehind(machine: Machine, random: Random, lengthUs: number): void {
+    const { processes, machines, network } = this.#cluster;
+    const others = processes.filter(({ id, raft }) => id !== machine.id && raft.core?.role === "follower");
+    if (others.length === 0) return;
+    const { id } = random.pick(others);
+    const ways = [...machines.keys()].flatMap((other): (readonly [string, string])[] => {
+      return other === id ? [] : [[id, other] as const, [other, id] as const];
+    });
+    this.#after(lengthUs, network.cut(ways));
+  }
+
+  #endLeader(random: Random): void {
+    const leader = this.#cluster.processes.find(({ raft }) => raft.core?.role === "leader")?.machine;
+    if (leader === undefined) return;
+    this.#cluster.end(leader, { withPower: false });
+    this.#after(random.logUniform(500_000, 6_000_000), () => this.#cluster.start(leader));
+  }
+
+  /** Is there, in every quorum with this node, another voter that has it on its disk that there was more? */
+  #isNoticed(machine: Machine, { start, reach, configuration }: DiskImage): boolean {
+    const { ledger } = this.#cluster;
+    const { configuration: now } = ledger;
+    if (machine.log.isDamaged || !areSameVoters(configuration, now) || levelOf(configuration) < 2) return false;
+    if (this.#cluster.isAnySetBack || this.#cluster.isChanging) return false;
+    const others = now.voters.filter((nodeId) => nodeId !== machine.nodeId);
+    const unaware = others.filter((nodeId) => {
+      const { record } = this.#cluster.machineOf(now, nodeId)?.witness ?? { record: null };
+      const known = record?.witnessed.find(({ incarnation }) => incarnation === machine.identity.incarnation);
+      return known === undefined || ((known.start?.number ?? 0) <= start && !isBehind(reach, known.reach));
+    });
+    return !isQuorum(now, [machine.nodeId, ...unaware]);
+  }
+
+  /** One bit of a log at rest reads wrong, until the disk is mended: so long its node must not begin. */
+  #flipBit(random: Random): void {
+    const machine = this.#machine(random);
+    const wrongUs = random.logUniform(50_000, 4_000_000);
+    if (machine.log.isDamaged) return;
+    this.#world.fault("bitFlip", machine.id, "forMs", [Math.round(wrongUs / 1000)], () => {
+      this.#cluster.end(machine, { withPower: false });
+      machine.log.flipBit(random);
+      this.#cluster.start(machine);
+      this.#after(wrongUs, () => {
+        this.#cluster.mend(machine);
+        this.#cluster.start(machine);
+      });
+    });
+  }
+}
+
+function areSameVoters(one: Configuration, other: Configuration): boolean {
+  const named = ({ voters, members }: Configuration): string =>
+    voters.map((nodeId) => `${nodeId} ${members[nodeId]?.incarnation}`).join();
+  return !isJoint(one) && !isJoint(other) && named(one) === named(other);
+}

@@ -1,0 +1,284 @@
+/**
+ * @module
+ * The files of a log and its watermark on a simulated disk: what is synced survives everything, what is not may be
+ * there after a power cut, or in part.
+ */
+
+import type { LogFiles } from "../../../../src/storage/log/log-files.ts";
+import { segmentNumberOf } from "../../../../src/storage/log/segments/segment-set.ts";
+import type { SlotFile } from "../../../../src/storage/log/watermark/slot-file.ts";
+import { MemoryLogFiles } from "../../../unit/storage/log/memory-log-files.ts";
+import type { Random } from "../random.ts";
+import type { World } from "../world.ts";
+import type { SimulatedDisk, Surface } from "./disk.ts";
+import { DurableContents } from "./durable-contents.ts";
+
+interface Write {
+  readonly kind: "write";
+  readonly name: string;
+  readonly position: number;
+  readonly bytes: Buffer;
+}
+
+/** A change of names is there or not, and synced when it is there. */
+type Change =
+  | Write
+  | { readonly kind: "create"; readonly name: string; readonly bytes: number }
+  | { readonly kind: "rename"; readonly from: string; readonly to: string }
+  | { readonly kind: "remove"; readonly name: string };
+
+/** A write that is in its file and not synced, with what it replaced. */
+interface Unsynced {
+  readonly write: Write;
+  readonly replaced: Buffer;
+}
+
+export class LogDisk implements LogFiles, Surface {
+  readonly place: string;
+  /** What is there whatever happens. */
+  durable: DurableContents = new DurableContents();
+  /** What was there before an older image took its place; null: none did. */
+  forgotten: DurableContents | null = null;
+  readonly #world: World;
+  readonly #disk: SimulatedDisk;
+  #files = new MemoryLogFiles();
+  #unsynced: Unsynced[] = [];
+  /** Begun and not finished: a crash decides about them. */
+  readonly #underWay = new Set<Change>();
+  /** The byte that reads wrong. */
+  #flipped: { readonly file: Buffer; readonly position: number; readonly mask: number } | null = null;
+
+  constructor(world: World, disk: SimulatedDisk) {
+    this.#world = world;
+    this.#disk = disk;
+    this.place = `${disk.node}/log`;
+    disk.add(this);
+  }
+
+  open(): Promise<readonly string[]> {
+    return this.#files.open();
+  }
+
+  close(): void {}
+
+  size(name: string): number {
+    return this.#files.size(name);
+  }
+
+  read(name: string, position: number, into: Buffer): number {
+    return this.#files.read(name, position, into);
+  }
+
+  create(name: string, bytes: number): Promise<void> {
+    return this.#run({ kind: "create", name, bytes });
+  }
+
+  write(name: string, position: number, bytes: Buffer): Promise<void> {
+    return this.#run({ kind: "write", name, position, bytes });
+  }
+
+  rename(from: string, to: string): Promise<void> {
+    return this.#run({ kind: "rename", from, to });
+  }
+
+  remove(name: string): Promise<void> {
+    return this.#run({ kind: "remove", name });
+  }
+
+  onKill(): void {
+    for (const change of this.#takeUnderWay()) {
+      if (this.#disk.random.chance(0.5)) this.#apply(change);
+      else this.#world.coverage.sometimes("a write under way was lost");
+    }
+  }
+
+  onPowerCut(): void {
+    const finished = this.#unsynced.splice(0);
+    for (const { write, replaced } of finished.toReversed()) this.#put({ ...write, bytes: replaced });
+    for (const change of [...finished.map(({ write }) => write), ...this.#takeUnderWay()]) {
+      const fate = this.#disk.random.below(3);
+      if (fate === 0) this.#world.coverage.sometimes("a write under way was lost");
+      else if (change.kind !== "write") this.#apply(change);
+      else if (fate === 1) this.#put(change);
+      else this.#tear(change);
+    }
+  }
+
+  /** A bit of what is written reads wrong until it is mended. Of the last write it might as well be a torn one. */
+  flipBit(random: Random): void {
+    const { name, position: end } = this.durable.lastWrite;
+    if (end === 0) return;
+    const file = this.#files.file(name);
+    this.#flipped = { file, position: random.below(end), mask: 1 << random.below(8) };
+    this.#flip();
+  }
+
+  get isDamaged(): boolean {
+    return this.#flipped !== null;
+  }
+
+  mend(): void {
+    this.#flip();
+    this.#flipped = null;
+  }
+
+  /** Of a disk whose process has ended with its power: everything there is synced. Gives what puts it back. */
+  takeImage(): () => void {
+    const [files, durable] = [this.#files.copy(), this.durable.copy()];
+    return () => {
+      this.forgotten = this.durable;
+      this.#files = files;
+      this.durable = durable;
+    };
+  }
+
+  #flip(): void {
+    if (this.#flipped === null) return;
+    const { file, position, mask } = this.#flipped;
+    file.writeUInt8(file.readUInt8(position) ^ mask, position);
+  }
+
+  #run(change: Change): Promise<void> {
+    this.#underWay.add(change);
+    return this.#disk.done(
+      "writes",
+      () => {
+        this.#underWay.delete(change);
+        this.#apply(change);
+        if (change.kind === "write") this.#sync(change.name);
+      },
+      () => {
+        this.#underWay.delete(change);
+        if (this.#disk.random.chance(0.5)) this.#apply(change);
+      },
+    );
+  }
+
+  #takeUnderWay(): readonly Change[] {
+    const changes = [...this.#underWay];
+    this.#underWay.clear();
+    return changes;
+  }
+
+  /** Memory does it before it gives its promise. */
+  #apply(change: Change): void {
+    switch (change.kind) {
+      case "create":
+        void this.#files.create(change.name, change.bytes);
+        break;
+      case "rename":
+        void this.#files.rename(change.from, change.to);
+        this.#note(change.to, 0);
+        break;
+      case "remove":
+        void this.#files.remove(change.name);
+        break;
+      case "write": {
+        const { name, position, bytes } = change;
+        const replaced = Buffer.from(this.#files.file(name).subarray(position, position + bytes.byteLength));
+        this.#put(change);
+        this.#unsynced.push({ write: change, replaced });
+      }
+    }
+  }
+
+  #put({ name, position, bytes }: Write): void {
+    this.#files.file(name).set(bytes, position);
+  }
+
+  /** All of it gets there but a stretch somewhere, or its end. */
+  #tear(write: Write): void {
+    this.#world.coverage.sometimes("a write was torn");
+    const { random } = this.#disk;
+    const { byteLength } = write.bytes;
+    const from = random.below(byteLength);
+    const to = random.chance(0.5) ? byteLength : random.between(from + 1, byteLength + 1);
+    this.#put({ ...write, bytes: write.bytes.subarray(0, from) });
+    this.#put({ ...write, position: write.position + to, bytes: write.bytes.subarray(to) });
+  }
+
+  /** Whatever was written to the file before is synced with it. */
+  #sync(name: string): void {
+    const synced = this.#unsynced.filter(({ write }) => write.name === name);
+    this.#unsynced = this.#unsynced.filter(({ write }) => write.name !== name);
+    for (const { write } of synced) this.#note(name, write.position);
+  }
+
+  #note(name: string, position: number): void {
+    if (segmentNumberOf(name) !== null) this.durable.note(name, position, this.#files.file(name));
+  }
+}
+
+interface SlotWrite {
+  readonly position: number;
+  readonly bytes: Buffer;
+  readonly replaced: Buffer;
+}
+
+export class SimulatedSlotFile implements SlotFile, Surface {
+  readonly place: string;
+  readonly #world: World;
+  readonly #disk: SimulatedDisk;
+  #bytes: Buffer | null = null;
+  #unsynced: SlotWrite[] = [];
+
+  constructor(world: World, disk: SimulatedDisk) {
+    this.#world = world;
+    this.#disk = disk;
+    this.place = `${disk.node}/watermark`;
+    disk.add(this);
+  }
+
+  read(): Promise<Buffer | null> {
+    return Promise.resolve(this.#bytes === null ? null : Buffer.from(this.#bytes));
+  }
+
+  create(bytes: Buffer): Promise<void> {
+    return this.#disk.done("writes", () => {
+      this.#bytes = Buffer.from(bytes);
+    });
+  }
+
+  write(bytes: Buffer, position: number): void {
+    const own = this.#own();
+    const replaced = Buffer.from(own.subarray(position, position + bytes.byteLength));
+    own.set(bytes, position);
+    this.#unsynced.push({ position, bytes, replaced });
+  }
+
+  sync(): Promise<void> {
+    const covered = new Set(this.#unsynced);
+    return this.#disk.done("reads", () => {
+      this.#unsynced = this.#unsynced.filter((write) => !covered.has(write));
+    });
+  }
+
+  close(): void {}
+
+  takeImage(): () => void {
+    const bytes = this.#bytes === null ? null : Buffer.from(this.#bytes);
+    return () => {
+      this.#bytes = bytes;
+    };
+  }
+
+  onKill(): void {}
+
+  onPowerCut(): void {
+    const writes = this.#unsynced.splice(0);
+    if (writes.length === 0) return;
+    const own = this.#own();
+    for (const { position, replaced } of writes.toReversed()) own.set(replaced, position);
+    for (const { position, bytes } of writes) {
+      const fate = this.#disk.random.below(3);
+      if (fate === 0) continue;
+      if (fate === 2) this.#world.coverage.sometimes("a write was torn");
+      own.set(fate === 1 ? bytes : bytes.subarray(0, this.#disk.random.below(bytes.byteLength)), position);
+    }
+  }
+
+  #own(): Buffer {
+    if (this.#bytes === null) throw new Error("a watermark is made before it is written to");
+    return this.#bytes;
+  }
+}

@@ -1,0 +1,143 @@
+/**
+ * @module
+ * Snapshots on their way between two simulated nodes, over a connection of their own: chunk by chunk, each answered
+ * before the next, through production's own book-keeping of both ends.
+ */
+
+import type { SendSnapshot } from "../../../../src/actors/raft/input.ts";
+import { defaultLinkLimits } from "../../../../src/actors/transport/wire/limits.ts";
+import { parsePeerMessage, peerMessageToWire } from "../../../../src/actors/transport/wire/message-parser.ts";
+import { decodeUntrusted, encode } from "../../../../src/base/cbor/codec.ts";
+import { assert } from "../../../../src/base/errors/assert.ts";
+import { canRead, type Network } from "../network.ts";
+import type { World } from "../world.ts";
+import type { SimulatedProcess } from "./process.ts";
+
+const stallUs = 10_000_000;
+
+export class SnapshotTransfers {
+  readonly #world: World;
+  readonly #network: Network;
+  /** The newest from one node to another. */
+  readonly #running = new Map<string, Transfer>();
+
+  constructor(world: World, network: Network) {
+    this.#world = world;
+    this.#network = network;
+  }
+
+  begin(from: SimulatedProcess, send: SendSnapshot): void {
+    const name = `${from.id}>${send.to}`;
+    this.#running.get(name)?.end(false);
+    const reached = this.#network.reached(from, send.to)?.process ?? null;
+    const target = reached !== null && canRead(reached, from) ? reached : null;
+    const transfer = new Transfer(this.#world, this.#network, from, target, send);
+    this.#running.set(name, transfer);
+    transfer.run();
+  }
+
+  onEnded(process: SimulatedProcess): void {
+    for (const transfer of this.#running.values()) if (transfer.involves(process)) transfer.end(false);
+  }
+}
+
+class Transfer {
+  readonly #world: World;
+  readonly #network: Network;
+  readonly #from: SimulatedProcess;
+  readonly #to: SimulatedProcess | null;
+  readonly #send: SendSnapshot;
+  #hasEnded = false;
+  #progress = 0;
+
+  constructor(world: World, network: Network, from: SimulatedProcess, to: SimulatedProcess | null, send: SendSnapshot) {
+    this.#world = world;
+    this.#network = network;
+    this.#from = from;
+    this.#to = to;
+    this.#send = send;
+  }
+
+  involves(process: SimulatedProcess): boolean {
+    return process === this.#from || process === this.#to;
+  }
+
+  run(): void {
+    if (this.#to === null) return this.end(false);
+    this.#read(this.#to, 0);
+  }
+
+  end(delivered: boolean): void {
+    if (this.#hasEnded) return;
+    this.#hasEnded = true;
+    if (!delivered) this.#world.coverage.sometimes("a snapshot transfer was given up");
+    const { to, transfer } = this.#send;
+    this.#world.schedule.after(50, () => {
+      if (this.#from.isAlive) this.#from.raftMailbox.push({ kind: "snapshotSent", to, transfer, delivered });
+    });
+  }
+
+  #read(to: SimulatedProcess, offset: number): void {
+    this.#watch();
+    const readPart = this.#from.snapshots.reader(this.#send.to, this.#send.snapshot);
+    readPart(offset).then(
+      (part) => this.#travel(this.#from.id, to.id, () => this.#store(to, { offset, ...part })),
+      () => this.end(false),
+    );
+  }
+
+  #store(to: SimulatedProcess, part: { offset: number; bytes: Uint8Array; last: boolean }): void {
+    const { snapshot } = this.#send;
+    this.#watch();
+    to.snapshots.store({ from: this.#from.machine.nodeId, snapshot, ...part }).then(
+      ({ accepted, offset }) => {
+        if (accepted && part.last) this.#announce(to);
+        this.#travel(to.id, this.#from.id, () => this.#onAck(to, { accepted, offset, last: part.last }));
+      },
+      () => this.end(false),
+    );
+  }
+
+  #onAck(to: SimulatedProcess, ack: { accepted: boolean; offset: number; last: boolean }): void {
+    if (!ack.accepted || ack.last) return this.end(ack.accepted);
+    this.#read(to, ack.offset);
+  }
+
+  /** The receiver's core hears of it before the sender's does. */
+  #announce(to: SimulatedProcess): void {
+    if (this.#hasEnded || !to.isAlive) return;
+    const { message } = this.#send;
+    const { nodeId, incarnation } = this.#from.machine.identity;
+    const wire = decodeUntrusted(
+      encode(peerMessageToWire({ kind: "core", message, entries: undefined })),
+      defaultLinkLimits.codec,
+    );
+    const parsed = parsePeerMessage(wire, { from: nodeId, to: this.#send.to }, defaultLinkLimits);
+    assert(parsed.kind === "core", "a snapshot's message is one of the core");
+    this.#world.trace.note(message.kind, `${this.#from.id}>${to.id}`, "term", message.term);
+    const { levelMax } = this.#from.raft.config.options;
+    to.raftMailbox.push({ kind: "fromPeer", message: parsed.message, entries: undefined, incarnation, levelMax });
+  }
+
+  #travel(from: string, to: string, arrive: () => void): void {
+    if (this.#hasEnded) return;
+    const delay = this.#network.travelUs(from, to);
+    // A piece that is lost ends the connection; one end hears of it late.
+    if (delay === null) {
+      this.#world.schedule.after(500_000, () => this.end(false));
+      return;
+    }
+    this.#world.schedule.after(delay, () => {
+      if (!this.#hasEnded) arrive();
+    });
+  }
+
+  /** Gives the transfer up unless it goes on within the limit. */
+  #watch(): void {
+    this.#progress += 1;
+    const seen = this.#progress;
+    this.#world.schedule.after(stallUs, () => {
+      if (this.#progress === seen) this.end(false);
+    });
+  }
+}

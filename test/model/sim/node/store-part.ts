@@ -1,0 +1,262 @@
+/**
+ * @module
+ * The store actor of a simulated process: production's turn and state machine, over simulated generations.
+ */
+
+import type { RaftToStore, StoreToRaft } from "../../../../src/actors/protocol/raft-store.ts";
+import type { IngressToStore, StoreToIngress } from "../../../../src/actors/protocol/store-ingress.ts";
+import { Board, createBoardMemory } from "../../../../src/actors/runtime/shared-counters.ts";
+import { carryOut, type StoreHands } from "../../../../src/actors/store/carry-out.ts";
+import type { Generation, StoreInput, StoreTask } from "../../../../src/actors/store/input.ts";
+import { createStore, type StoreState } from "../../../../src/actors/store/state.ts";
+import { turn } from "../../../../src/actors/store/step.ts";
+import type { AppliedBatch } from "../../../../src/kv/machine/machine.ts";
+import { dueOfKey, historyKey, leaseScan, rangeOf, rowPrefixes } from "../../../../src/kv/rows/keys.ts";
+import type { StateMeta } from "../../../../src/kv/rows/meta.ts";
+import type { SnapshotMetadata } from "../../../../src/raft/types.ts";
+import { decodeCommand } from "../../../../src/storage/format/command.ts";
+import type { Random } from "../random.ts";
+import type { World } from "../world.ts";
+import type { DiskUse, SimulatedDisk } from "./disk.ts";
+import { type Life, Mailbox } from "./mailbox.ts";
+import type { OpenedState, StateDisk, StateRows } from "./state-disk.ts";
+
+const historyAgeMax = 3_600_000;
+const historyRevisionsMin = 20;
+const trimRowsMax = 4;
+/** Of the writes, those after which LevelDB has moved all to tables. */
+const flushShare = 0.02;
+/** See `slowStateUs`. */
+const slowNode = "n2";
+/** What making a state from a snapshot takes, from and to. */
+const buildUs = [50, 300_000] as const;
+
+export interface StorePartOptions {
+  readonly world: World;
+  readonly life: Life;
+  readonly nodeId: string;
+  readonly origin: number;
+  readonly disk: SimulatedDisk;
+  readonly states: StateDisk;
+  readonly nowMs: () => number;
+  readonly toRaft: (messages: readonly StoreToRaft[]) => void;
+  readonly toIngress: (messages: readonly StoreToIngress[]) => void;
+  readonly onApplied: (meta: StateMeta) => void;
+  readonly onInstalled: (meta: StateMeta, rows: StateRows) => void;
+  readonly fail: (cause: unknown) => void;
+}
+
+export class StorePart {
+  readonly mailbox: Mailbox<StoreInput>;
+  readonly #options: StorePartOptions;
+  readonly #random: Random;
+  #state: StoreState | null = null;
+  #rows: StateRows | null = null;
+  readonly #hands: StoreHands;
+  readonly board: Board = new Board(createBoardMemory());
+
+  constructor(options: StorePartOptions) {
+    this.#options = options;
+    this.#random = options.world.random(`store of ${options.nodeId}`);
+    this.mailbox = new Mailbox(options.world, this.#random, options.life, (inputs) => this.#turn(inputs));
+    this.#hands = {
+      board: this.board,
+      nowMs: options.nowMs,
+      saveRedo: (batch) => this.current().saveRedo(batch),
+      write: (batch) => this.#write(batch),
+      toRaft: (messages) => {
+        if (messages.some((message) => message.kind === "storeProposal" && endedBy(message.commands) > 1))
+          options.world.coverage.sometimes("leases ended together");
+        options.toRaft(messages);
+      },
+      toIngress: options.toIngress,
+      begin: (task) => this.#begin(task),
+    };
+  }
+
+  async start(): Promise<void> {
+    const { states, life, world, origin } = this.#options;
+    const opened = await states.open();
+    if (!life.isAlive) return;
+    const { swarm } = world;
+    const limits = { bytesMax: swarm.historyBytesMax, ageMax: historyAgeMax, revisionsMin: historyRevisionsMin };
+    const { batchEntriesMax, itemsPerStep, dueRowsMax, redoBytesMax } = swarm;
+    const options = { origin, limits, batchEntriesMax, itemsPerStep, dueRowsMax, redoBytesMax };
+    this.#rows = opened.rows;
+    this.#state = createStore(options, generationOf(opened), states.newestIndex());
+    this.#turn([]);
+  }
+
+  get meta(): StateMeta | null {
+    return this.#state?.meta ?? null;
+  }
+
+  rows(generation: number): StateRows {
+    return this.#options.states.rows(generation);
+  }
+
+  fromRaft(messages: readonly RaftToStore[]): void {
+    for (const message of messages) this.mailbox.push({ kind: "raft", message });
+  }
+
+  fromIngress(messages: readonly IngressToStore[]): void {
+    for (const message of messages) this.mailbox.push({ kind: "ingress", message });
+  }
+
+  #turn(inputs: readonly StoreInput[]): void {
+    if (this.#state === null) throw new Error("the state is open before it is asked");
+    const effects = turn(this.#state, inputs);
+    carryOut(effects, this.#hands);
+    if (effects.applied === null) return;
+    this.current().shownIndex = effects.applied.appliedIndex;
+    this.#options.onApplied(effects.applied);
+  }
+
+  #write({ meta, rows: changes }: AppliedBatch): void {
+    const rows = this.current();
+    if (meta.historyFrom > (this.#state?.meta.historyFrom ?? 0)) {
+      this.#options.world.coverage.sometimes("history was trimmed");
+    }
+    const write = (): void =>
+      this.#later("writes", () => {
+        rows.put(changes, false);
+        if (this.#random.chance(flushShare)) rows.flush();
+        return { kind: "written" };
+      });
+    const { world, life, nodeId } = this.#options;
+    const slowUs = world.stormy && nodeId === slowNode ? world.swarm.slowStateUs : 0;
+    if (slowUs === 0) return write();
+    world.schedule.after(slowUs, () => {
+      if (life.isAlive) write();
+    });
+  }
+
+  #begin(task: StoreTask): void {
+    const { states, world } = this.#options;
+    switch (task.kind) {
+      case "readHistory": {
+        const { to } = rangeOf(rowPrefixes.history);
+        const from = historyKey({ revision: task.fromRevision, ordinal: 0 });
+        const chunks = this.current().rows(from, to, trimRowsMax);
+        return this.#later("reads", () => ({ kind: "historyRead", chunks }));
+      }
+      case "rest":
+        world.coverage.sometimes("a command took several turns");
+        return this.mailbox.push({ kind: "rested" });
+      case "readRows":
+        return this.#readRows(task.wanted);
+      case "readDue": {
+        const due = rangeOf(rowPrefixes.due);
+        const rows = this.current().rows(task.from ?? due.from, due.to, task.rowsMax);
+        const leases = rows.flatMap(({ key }) => {
+          const { from, to } = leaseScan(dueOfKey(key).leaseId);
+          return this.current().rows(from, to);
+        });
+        return this.#later("reads", () => ({ kind: "dueRead", rows, leases }));
+      }
+      case "makeSnapshot": {
+        const { metadata, bytes } = states.imageOf(this.current());
+        return this.#later("writes", () => {
+          states.adopt(metadata, bytes);
+          world.coverage.sometimes("a snapshot was taken");
+          return { kind: "snapshotMade", snapshot: metadata, bytes: bytes.byteLength };
+        });
+      }
+      case "readChunk":
+        return this.#readChunk(task.message);
+      case "storeChunk": {
+        const { message } = task;
+        const { from, last, snapshot } = message;
+        return this.#later("writes", () => {
+          const { offset, accepted } = states.storeChunk(message);
+          const { lastIncludedIndex } = snapshot;
+          return {
+            kind: "chunkStored",
+            verdict: { kind: "snapshotChunkStored", from, lastIncludedIndex, offset, last, accepted },
+          };
+        });
+      }
+      case "build":
+        return this.#build(task.snapshot);
+      case "keepSnapshot":
+      case "reclaim":
+        return;
+      case "retire":
+        return states.retire(task.kept);
+    }
+  }
+
+  /** A large state takes long: meanwhile the node goes on, or crashes. */
+  #build(snapshot: SnapshotMetadata): void {
+    const { states, life, world, onInstalled } = this.#options;
+    world.schedule.after(this.#random.logUniform(...buildUs), () => {
+      if (!life.isAlive) return;
+      this.#later("writes", () => {
+        const opened = states.build(snapshot);
+        this.#rows = opened.rows;
+        onInstalled(opened.meta, opened.rows);
+        return { kind: "built", generation: generationOf(opened) };
+      });
+    });
+  }
+
+  #readRows(wanted: Extract<StoreTask, { kind: "readRows" }>["wanted"]): void {
+    const pieces = wanted.map((each) => {
+      const all = this.current().rows(each.rest.from, each.rest.to);
+      const rows = (each.rest.order === "desc" ? all.toReversed() : all).slice(0, each.rowsMin);
+      return { wanted: each, rows, complete: rows.length === all.length };
+    });
+    this.#later("reads", () => ({ kind: "rowsRead", pieces }));
+  }
+
+  #readChunk(message: Extract<RaftToStore, { kind: "readSnapshotChunk" }>): void {
+    const { to, lastIncludedIndex, lastIncludedTerm, offset } = message;
+    const id = { index: lastIncludedIndex, term: lastIncludedTerm };
+    const bytesMax = Math.min(message.bytesMax, this.#options.world.swarm.chunkBytesMax);
+    this.#later("reads", () => {
+      const chunk = this.#options.states.readChunk(id, offset, bytesMax);
+      const { bytes, last } = chunk ?? { bytes: new Uint8Array(0), last: false };
+      return {
+        kind: "chunkRead",
+        chunk: { kind: "snapshotChunk", to, lastIncludedIndex, offset, bytes, last, found: chunk !== null },
+      };
+    });
+  }
+
+  /** Once the disk has done it; what it gives is an input of a later turn. */
+  #later(use: DiskUse, finish: () => StoreInput): void {
+    const { disk, fail } = this.#options;
+    disk.run(
+      use,
+      () => {
+        let input: StoreInput;
+        try {
+          input = finish();
+        } catch (cause) {
+          return fail(cause);
+        }
+        this.mailbox.push(input);
+      },
+      fail,
+    );
+  }
+
+  /** The generation that is written to. */
+  current(): StateRows {
+    if (this.#rows === null) throw new Error("the state is open before it is asked");
+    return this.#rows;
+  }
+}
+
+function generationOf({ generation, rows, meta, configuration }: OpenedState): Generation {
+  return { generation, path: `generation ${generation}`, reader: rows, meta, configuration };
+}
+
+/** How many leases these commands of a store are to end. */
+function endedBy(commands: readonly Uint8Array[]): number {
+  return commands.reduce((sum, command) => {
+    const { operation } = decodeCommand(command);
+    if (operation.kind === "leasesExpire") return sum + operation.leases.length;
+    return sum + (operation.kind === "leaseExpire" ? 1 : 0);
+  }, 0);
+}

@@ -1,0 +1,28 @@
+/**
+ * @module
+ * What a simulated node remembers of the others, on its disk: replaced whole, or not at all.
+ */
+
+import type { WitnessRecord } from "../../../../src/raft/rollback/witness.ts";
+import type { WitnessStorage } from "../../../../src/storage/directory/witness-file.ts";
+import type { SimulatedDisk } from "./disk.ts";
+
+export class WitnessDisk implements WitnessStorage {
+  readonly #disk: SimulatedDisk;
+  /** What is there whatever happens. */
+  record: WitnessRecord | null = null;
+
+  constructor(disk: SimulatedDisk) {
+    this.#disk = disk;
+  }
+
+  read(): Promise<WitnessRecord | null> {
+    return Promise.resolve(this.record);
+  }
+
+  write(record: WitnessRecord): Promise<void> {
+    return this.#disk.done("writes", () => {
+      this.record = record;
+    });
+  }
+}

@@ -1,0 +1,37 @@
+/**
+ * @module
+ * What the watch over Raft keeps of a core from before its turn.
+ */
+
+import { lastTermOf } from "../../../../src/raft/log/term-runs.ts";
+import type { RaftState } from "../../../../src/raft/state.ts";
+import type { Configuration, EntryId } from "../../../../src/raft/types.ts";
+
+/** Of a core before its turn. */
+export interface Before {
+  readonly role: RaftState["role"];
+  readonly term: number;
+  readonly votedFor: string | null;
+  readonly commitIndex: number;
+  readonly appliedIndex: number;
+  readonly persistedIndex: number;
+  readonly last: EntryId;
+  readonly configuration: Configuration;
+  readonly transferee: string | null;
+}
+
+/** A core that has just begun, before its first turn. */
+export function bootOf(core: RaftState): Before {
+  const { log } = core;
+  return {
+    role: "follower",
+    term: 0,
+    votedFor: null,
+    commitIndex: 0,
+    appliedIndex: 0,
+    persistedIndex: log.persistedIndex,
+    last: { index: log.lastIndex, term: lastTermOf(log) },
+    configuration: core.configuration,
+    transferee: null,
+  };
+}

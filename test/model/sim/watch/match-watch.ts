@@ -1,0 +1,70 @@
+/**
+ * @module
+ * What leaders know of their members' logs.
+ */
+
+import type { Progress } from "../../../../src/raft/replication/progress.ts";
+import type { RaftState } from "../../../../src/raft/state.ts";
+import type { Machine } from "../node/machine.ts";
+import type { SimulatedProcess } from "../node/process.ts";
+import type { World } from "../world.ts";
+
+/** Of one member; `start` is the one for which the leader last counted anew. */
+interface Match {
+  readonly matchIndex: number;
+  readonly start: number;
+}
+
+export class MatchWatch {
+  readonly #world: World;
+  readonly #machines: ReadonlyMap<string, Machine>;
+  /** How far each member was known to be in one term, by leader. */
+  readonly #knownTo = new Map<SimulatedProcess, { readonly term: number; readonly known: Map<string, Match> }>();
+
+  constructor(world: World, machines: ReadonlyMap<string, Machine>) {
+    this.#world = world;
+    this.#machines = machines;
+  }
+
+  /**
+   * What a leader knows of a member's log never goes back within its term (Figure 2, matchIndex). It counts anew once for
+   * each start of the member, and may hear in the same turn how far that has come.
+   */
+  check(process: SimulatedProcess, core: RaftState): void {
+    const { id } = process;
+    const remembered = this.#knownTo.get(process);
+    const isOfTerm = remembered?.term === core.currentTerm;
+    const known = isOfTerm ? remembered.known : new Map<string, Match>();
+    if (!isOfTerm) this.#knownTo.set(process, { term: core.currentTerm, known });
+    const nameOf = ({ id: member, incarnation }: Progress): string => `${member} ${incarnation}`;
+    for (const progress of core.progress) {
+      const { matchIndex } = progress;
+      const member = nameOf(progress);
+      const before = known.get(member) ?? { matchIndex: 0, start: 0 };
+      const isLess = matchIndex < before.matchIndex;
+      const machines = this.#machinesOf(progress);
+      const start = isLess
+        ? Math.max(...machines.map(({ witness }) => witness.record?.start.number ?? 0))
+        : before.start;
+      const isAnew = start > before.start;
+      this.#world.check(
+        !isLess || isAnew || machines.some((one) => one.wasSetBack),
+        "matchIndex never goes back",
+        () => {
+          const entries = `${before.matchIndex} entries of ${member}`;
+          return `${id} knows ${entries} in term ${core.currentTerm}, then ${matchIndex}`;
+        },
+      );
+      known.set(member, { matchIndex, start });
+    }
+    if (known.size === core.progress.length) return;
+    for (const member of known.keys()) if (!core.progress.some((one) => nameOf(one) === member)) known.delete(member);
+  }
+
+  /** Not those that a member has replaced under the same name: each counts its own starts. */
+  #machinesOf({ id, incarnation }: Progress): Machine[] {
+    return [...this.#machines.values()].filter(
+      ({ identity }) => identity.nodeId === id && (incarnation === "" || identity.incarnation === incarnation),
+    );
+  }
+}

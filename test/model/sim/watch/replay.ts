@@ -1,0 +1,128 @@
+/**
+ * @module
+ * A node's rows against the replay of the log: current records, what is remembered of idempotency keys, leases.
+ */
+
+import { isDeepStrictEqual } from "node:util";
+import { crc32 } from "node:zlib";
+import type { SettingsView } from "../../../../src/actors/ingress/settings.ts";
+import { decode, encode } from "../../../../src/base/cbor/codec.ts";
+import { machineLimits } from "../../../../src/kv/limits.ts";
+import { SessionTable } from "../../../../src/kv/machine/idempotency.ts";
+import { decodeLease } from "../../../../src/kv/machine/lease.ts";
+import { WriteSessions } from "../../../../src/kv/machine/write-session.ts";
+import { keyOfCurrent, numberOfKey, rangeOf, rowPrefixes } from "../../../../src/kv/rows/keys.ts";
+import type { StateMeta } from "../../../../src/kv/rows/meta.ts";
+import { ReadAhead } from "../../../../src/kv/rows/read-ahead.ts";
+import { decodeRecord } from "../../../../src/kv/rows/record.ts";
+import { StagedRows } from "../../../../src/kv/rows/staged-rows.ts";
+import { readSettings, settingSpaces } from "../../../../src/kv/setting.ts";
+import { words } from "../../../unit/kv/model.ts";
+import { modelRecord } from "../../../unit/kv/plain.ts";
+import type { StateRows } from "../node/state-disk.ts";
+import type { World } from "../world.ts";
+import { isAnswer, type Model } from "./model.ts";
+
+const invariant = "A state equals its replay";
+
+/** Nothing is missing, nothing is there that must not be, nothing is another. */
+export function checkReplay(world: World, model: Model, node: string, rows: StateRows, meta: StateMeta): void {
+  checkRecords(world, model, node, rows, meta.revision);
+  checkSessions(world, model, node, rows, meta);
+  // The model knows the leases and write sessions of its last entry alone.
+  if (meta.appliedIndex !== model.index) return;
+  checkLeases(world, model, node, rows);
+  checkWriteSessions(world, model, node, rows);
+  checkSettings(world, model, node, rows);
+}
+
+function checkRecords(world: World, model: Model, node: string, rows: StateRows, revision: number): void {
+  const expected = model.stateAt(revision);
+  const { from, to } = rangeOf(rowPrefixes.current);
+  let present = 0;
+  for (const { key: rowKey, value } of rows.rows(from, to)) {
+    const key = keyOfCurrent(rowKey);
+    const record = modelRecord(decodeRecord(key, value, crc32));
+    const name = words(key);
+    const wanted = expected.get(name) ?? null;
+    if (record !== null) present += 1;
+    world.check(isDeepStrictEqual(record, wanted), invariant, () => {
+      const [held, due] = [record, wanted].map((each) => JSON.stringify(each));
+      return `${node} holds ${held} under ${name} at revision ${revision} instead of ${due}`;
+    });
+  }
+  world.check(present === expected.size, invariant, () => {
+    return `${node} holds ${present} keys at revision ${revision} instead of ${expected.size}`;
+  });
+}
+
+/** Exactly once per idempotency key, across restarts and snapshots: every state knows what it has executed. */
+function checkSessions(world: World, model: Model, node: string, rows: StateRows, meta: StateMeta): void {
+  const options = { crc32, codec: { encode, decode }, limits: machineLimits };
+  const sessions = new SessionTable(new StagedRows(rows, new ReadAhead()), meta, options);
+  for (const { index, idempotency, executed } of model.remembered) {
+    if (index > meta.appliedIndex) continue;
+    const known = sessions.find(idempotency);
+    const isIt =
+      known !== undefined &&
+      known !== "mismatch" &&
+      known.revision === executed.revision &&
+      isAnswer(executed, known.result, true);
+    world.check(isIt, "Exactly once", () => {
+      const said = typeof known === "object" ? JSON.stringify(known) : (known ?? "nothing");
+      return `${node} remembers ${said} of ${words(idempotency.key)}, which entry ${index} has executed`;
+    });
+  }
+}
+
+function checkLeases(world: World, model: Model, node: string, rows: StateRows): void {
+  const { from, to } = rangeOf(rowPrefixes.lease);
+  const found = rows.rows(from, to).map(({ key, value }) => {
+    const { ttlMs, implicit, renewedTime, renewal } = decodeLease(key, value, crc32);
+    return [numberOfKey(key), { ttlMs, implicit, renewedTime, renewal }] as const;
+  });
+  world.check(isDeepStrictEqual(new Map(found), model.leases), invariant, () => {
+    return `${node} has leases ${JSON.stringify(found)} instead of ${JSON.stringify([...model.leases])}`;
+  });
+}
+
+function checkSettings(world: World, model: Model, node: string, rows: StateRows): void {
+  const found = readSettings(rows, crc32).map(({ space, name, value, index }) => {
+    return [`${space} ${words(name)}`, { value: words(value), index }] as const;
+  });
+  world.check(isDeepStrictEqual(new Map(found), model.settings), invariant, () => {
+    return `${node} has settings ${JSON.stringify(found)} instead of ${JSON.stringify([...model.settings])}`;
+  });
+}
+
+/** Whether what ingress holds in memory of tokens and cache groups is what the log makes of them. */
+export function areSettingsKnown({ settings }: Model, known: SettingsView): boolean {
+  const found = settingSpaces.flatMap((space) =>
+    [...known.list(space)].map(
+      ([name, { value, index }]) => [`${space} ${name}`, { value: words(value), index }] as const,
+    ),
+  );
+  return isDeepStrictEqual(new Map(found), settings);
+}
+
+/** Every outcome that is awaited is there, and no other. */
+function checkWriteSessions(world: World, model: Model, node: string, rows: StateRows): void {
+  const options = { crc32, codec: { encode, decode }, limits: machineLimits };
+  const sessions = new WriteSessions(new StagedRows(rows, new ReadAhead()), options);
+  let wanted = 0;
+  for (const [id, { outcomes }] of model.writeSessions) {
+    for (const [number, { hash, result, revision }] of outcomes) {
+      const [key, requestHash] = [Buffer.from(id, "latin1"), Buffer.from(hash, "latin1")];
+      const known = sessions.find({ key, requestHash, place: { number, awaited: 1 } }, 0);
+      const executed = { result, revision, changed: false, repeated: true };
+      const isIt = typeof known === "object" && known.revision === revision && isAnswer(executed, known.result);
+      world.check(isIt, "Exactly once", () => {
+        return `${node} remembers ${JSON.stringify(known)} of write ${number} in session ${id}, not ${JSON.stringify(result)}`;
+      });
+      wanted += 1;
+    }
+  }
+  const { from, to } = rangeOf(rowPrefixes.writeOutcome);
+  const found = [...rows.rows(from, to)].length;
+  world.check(found === wanted, invariant, () => `${node} has ${found} outcomes of sessions instead of ${wanted}`);
+}

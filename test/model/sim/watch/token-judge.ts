@@ -1,0 +1,129 @@
+/**
+ * @module
+ * What a write of a token comes to, in the plainest words: all of it is the token's to do, or nothing happens.
+ */
+
+import { decode } from "../../../../src/base/cbor/codec.ts";
+import type { Operation } from "../../../../src/kv/command.ts";
+import { decodeToken } from "../../../../src/kv/token.ts";
+import { type KeyRange, rangeOfPrefix, type TransactionOperation } from "../../../../src/kv/transaction.ts";
+import { type ModelLease, type ModelRecord, words } from "../../../unit/kv/model.ts";
+
+export interface JudgedState {
+  readonly records: ReadonlyMap<string, ModelRecord>;
+  readonly leases: ReadonlyMap<number, ModelLease>;
+  /** The write prefixes of the token that created a lease, by the lease's id. */
+  readonly owners: ReadonlyMap<number, readonly Uint8Array[]>;
+}
+
+/** All that an operation touches, whichever way it goes. */
+interface Touched {
+  readonly written: KeyRange[];
+  readonly read: KeyRange[];
+  /** Keys of which it says whether they are there, and since when. */
+  readonly seen: KeyRange[];
+  readonly leaseIds: number[];
+  readonly attached: { readonly leaseId: number; readonly key: Uint8Array }[];
+}
+
+/** `document` is the token's; empty when there is none of that name and index. */
+export function judgeToken(
+  operation: Operation,
+  document: string,
+  { records, leases, owners }: JudgedState,
+): "tokenRevoked" | "forbidden" | null {
+  const token = decodeToken(Buffer.from(document, "latin1"), { decode });
+  if (token === undefined) return "tokenRevoked";
+  const { admin, read, write } = token.rights;
+  if (admin) return null;
+  const touched = touchedBy(operation);
+  if (touched === "cluster" || (touched === "nothing" && write.length === 0)) return "forbidden";
+  if (touched === "nothing") return null;
+  const ofLeases = [...records].filter(([, { leaseId }]) => leases.has(leaseId) && touched.leaseIds.includes(leaseId));
+  const written = [...touched.written, ...ofLeases.map(([key]) => rangeOfKey(Buffer.from(key, "latin1")))];
+  const ownerOf = (leaseId: number): readonly Uint8Array[] =>
+    (leases.has(leaseId) && owners.get(leaseId)) || [new Uint8Array(0)];
+  const overlaps = (leaseId: number): boolean =>
+    ownerOf(leaseId).some((own) => isWithin(rangeOfKey(own), write)) ||
+    write.some((prefix) => isWithin(rangeOfKey(prefix), ownerOf(leaseId)));
+  const isAllowed =
+    touched.attached.every(({ leaseId, key }) => isWithin(rangeOfKey(key), ownerOf(leaseId))) &&
+    touched.leaseIds.every((id) => ofLeases.some(([, { leaseId }]) => leaseId === id) || overlaps(id)) &&
+    (touched.leaseIds.length === 0 || write.length > 0) &&
+    written.every((range) => isWithin(range, write)) &&
+    touched.read.every((range) => isWithin(range, read)) &&
+    touched.seen.every((range) => isWithin(range, read) || isWithin(range, write));
+  return isAllowed ? null : "forbidden";
+}
+
+function touchedBy(operation: Operation): Touched | "nothing" | "cluster" {
+  const touched: Touched = { written: [], read: [], seen: [], leaseIds: [], attached: [] };
+  switch (operation.kind) {
+    case "put":
+      touch(touched, { ...operation, ttlMs: 0 });
+      return touched;
+    case "delete":
+      touched.written.push(rangeOfKey(operation.key));
+      return touched;
+    case "putAll":
+      touched.written.push(...operation.pairs.map(({ key }) => rangeOfKey(key)));
+      return touched;
+    case "deleteRange":
+      touched.written.push(operation.range);
+      return touched;
+    case "txn":
+      touch(touched, operation);
+      return touched;
+    case "leaseKeepAlive":
+      touched.leaseIds.push(...operation.leaseIds);
+      return touched;
+    case "leaseRevoke":
+      touched.leaseIds.push(operation.leaseId);
+      return touched;
+    case "leaseGrant":
+    case "sessionOpen":
+      return "nothing";
+    case "leaseExpire":
+    case "leasesExpire":
+    case "setting":
+    case "compact":
+      return "cluster";
+  }
+}
+
+function touch(touched: Touched, operation: TransactionOperation): void {
+  switch (operation.kind) {
+    case "put":
+      touched.written.push(rangeOfKey(operation.key));
+      if (operation.leaseId === 0) return;
+      touched.leaseIds.push(operation.leaseId);
+      touched.attached.push(operation);
+      return;
+    case "delete":
+      return void touched.written.push(rangeOfKey(operation.key));
+    case "deleteRange":
+      return void touched.written.push(operation.range);
+    case "get":
+      return void touched.read.push(rangeOfKey(operation.key));
+    case "range":
+      return void touched.read.push(operation.range);
+    case "txn": {
+      const { compares, success, failure } = operation.transaction;
+      for (const { key, target } of compares) touched[target === "value" ? "read" : "seen"].push(rangeOfKey(key));
+      for (const each of [...success, ...failure]) touch(touched, each);
+    }
+  }
+}
+
+/** Whether each key that the range may have begins with one of the prefixes. The first that does not is where the range or a prefix ends. */
+function isWithin({ from, to }: KeyRange, prefixes: readonly Uint8Array[]): boolean {
+  const starts = prefixes.map(words);
+  const ends = prefixes.flatMap((prefix) => rangeOfPrefix(prefix).to ?? []).map(words);
+  const first = words(from);
+  const inRange = ends.filter((key) => key >= first && (to === null || key < words(to)));
+  return [first, ...inRange].every((key) => starts.some((start) => key.startsWith(start)));
+}
+
+function rangeOfKey(key: Uint8Array): KeyRange {
+  return { from: key, to: Uint8Array.of(...key, 0) };
+}

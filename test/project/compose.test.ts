@@ -1,0 +1,103 @@
+/**
+ * @module
+ * The commands of compose.yaml, run as they are written, by processes in the place of containers.
+ */
+
+import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
+import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { delimiter, join } from "node:path";
+import { expect } from "chai";
+import { after, before, describe, it } from "mocha";
+import { freePorts } from "../../scripts/stage/ports.ts";
+import { onOutputLine } from "../../src/cluster/launch/output-lines.ts";
+import { binaryPath } from "../../src/cluster/package-files.ts";
+import { runCli } from "../support/cluster/run-cli.ts";
+
+const recipe = readFileSync(new URL("../../../scripts/deploy/compose.yaml", import.meta.url), "utf8");
+
+/** The block below `command:` of a service. */
+function commandOf(service: string): string {
+  const [, from = ""] = recipe.split(`\n  ${service}:\n`);
+  const [, command = ""] = /\n {4}command:\n {6}- \|\n((?: {8}.*\n)+)/.exec(from) ?? [];
+  return command.replaceAll("$$", "$");
+}
+
+describe("the commands for Docker Compose", function () {
+  this.timeout(120_000);
+  let directory = "";
+  let ports: readonly number[] = [];
+  const nodes: ChildProcess[] = [];
+
+  before(async () => {
+    directory = mkdtempSync(join(tmpdir(), "balsa-compose-"));
+    for (const folder of ["bin", "authority", "tls/n1", "tls/n2", "tls/n3"])
+      mkdirSync(join(directory, folder), { recursive: true });
+    const command = join(directory, "bin", "balsa");
+    writeFileSync(command, `#!/bin/sh\nexec '${process.execPath}' '${binaryPath()}' "$@"\n`);
+    chmodSync(command, 0o755);
+    ports = await freePorts(4);
+  });
+  after(async () => {
+    for (const node of nodes) {
+      const ended = once(node, "exit");
+      if (node.exitCode === null && node.signalCode === null && node.kill("SIGKILL")) await ended;
+    }
+    rmSync(directory, { recursive: true });
+  });
+
+  function environmentOf(id: "n1" | "n2"): Readonly<Record<string, string>> {
+    const at = id === "n1" ? 0 : 2;
+    const files = { CERT: "node.crt", KEY: "node.key", CA: "ca.crt" };
+    const tls = Object.entries(files).flatMap(([name, file]) =>
+      ["TLS", "PEER_TLS"].map((port) => [`BALSA_${port}_${name}`, join(directory, "tls", id, file)]),
+    );
+    return {
+      ...(Object.fromEntries(tls) as Record<string, string>),
+      PATH: `${join(directory, "bin")}${delimiter}${process.env["PATH"]}`,
+      BALSA_ID: id,
+      BALSA_DATA: join(directory, id),
+      BALSA_HTTP: `127.0.0.1:${ports[at]}`,
+      BALSA_RAFT: `127.0.0.1:${ports[at + 1]}`,
+      BALSA_TOKENS: "required",
+    };
+  }
+
+  /** Runs a service to its end; its volumes are folders here, and belong to this user. */
+  async function run(service: string): Promise<string> {
+    const script = commandOf(service)
+      .replaceAll("-o 1000 -g 1000 ", "")
+      .replaceAll("/authority", join(directory, "authority"))
+      .replaceAll("/tls/", `${join(directory, "tls")}/`)
+      .replaceAll("/data/node", join(directory, "n1"));
+    const child = spawn("/bin/sh", ["-ec", script], { env: environmentOf("n1"), stdio: ["ignore", "pipe", "ignore"] });
+    nodes.push(child);
+    const lines: string[] = [];
+    onOutputLine(child.stdout, (line) => void lines.push(line));
+    const [code] = await once(child, "close");
+    expect(code, service).to.equal(0);
+    return lines.join("\n");
+  }
+
+  async function start(id: "n1" | "n2", more: Readonly<Record<string, string>> = {}): Promise<void> {
+    const env = { ...environmentOf(id), ...more };
+    const child = spawn(process.execPath, [binaryPath(), "serve"], { env, stdio: ["ignore", "pipe", "ignore"] });
+    nodes.push(child);
+    await new Promise<void>((resolve) => onOutputLine(child.stdout, (line) => line.startsWith("ready ") && resolve()));
+  }
+
+  it("make certificates, begin a cluster that is closed, and print its first token alone", async () => {
+    await run("certificates");
+    const token = await run("begin");
+    expect(token).to.match(/^\S+$/);
+    await start("n1");
+    await start("n2", { BALSA_JOIN: `https://127.0.0.1:${ports[0]}` });
+    await run("certificates");
+
+    const client = ["--endpoints", `127.0.0.1:${ports[2]}`, "--tls-ca", join(directory, "tls/n2/ca.crt")];
+    const listed = await runCli(["member", "list", ...client], { env: { BALSA_TOKEN: token } });
+    expect(listed.stdout.toString(), listed.stderr).to.match(/^n1 role=voter .*\nn2 role=voter /);
+    expect((await runCli(["get", "a", ...client])).stderr).to.include("UNAUTHENTICATED");
+  });
+});

@@ -1,0 +1,201 @@
+/**
+ * @module
+ * The files under scripts/deploy say only what is so: paths, settings, ports and routes are held against the project.
+ */
+
+import { existsSync, readFileSync } from "node:fs";
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { flagOf, variableOf } from "../../src/cli/command/args/setting.ts";
+import { serveSettings } from "../../src/cli/command/args/settings.ts";
+import { findRoute } from "../../src/server/http/routes.ts";
+
+const root = new URL("../../../", import.meta.url);
+const names = [
+  "Dockerfile",
+  "Dockerfile.dockerignore",
+  "compose.yaml",
+  "kubernetes.yaml",
+  "balsa.service",
+  "README.md",
+] as const;
+
+function read(path: string): string {
+  return readFileSync(new URL(path, root), "utf8");
+}
+
+const files = Object.fromEntries(names.map((name) => [name, read(`scripts/deploy/${name}`)]));
+const dockerfile = (files["Dockerfile"] ?? "").split("\n");
+const manifest = JSON.parse(read("package.json")) as { bin: { balsa: string }; scripts: Record<string, string> };
+
+function instructions(name: string): readonly string[] {
+  return dockerfile.filter((line) => line.startsWith(`${name} `)).map((line) => line.slice(name.length + 1));
+}
+
+describe("the Dockerfile", () => {
+  it("builds from the sources of a repository, or from the build of the package", () => {
+    const allowed = (files["Dockerfile.dockerignore"] ?? "")
+      .split("\n")
+      .filter((line) => line.startsWith("!"))
+      .map((line) => line.slice(1));
+    const copied = instructions("COPY")
+      .filter((line) => !line.startsWith("--from"))
+      .flatMap((line) => line.split(" ").slice(0, -1));
+    expect(copied).to.deep.equal(["."]);
+    const sources = ["package-lock.json", "tsconfig.base.json", "src", "workers"];
+    expect(allowed).to.have.members(["package.json", ...sources, "dist/src", "dist/threads"]);
+    for (const source of allowed) expect(existsSync(new URL(source, root)), source).to.equal(true);
+  });
+
+  it("takes over into the image what the build stage has: sources of it, or made there", () => {
+    const made = ["node_modules", "dist"];
+    for (const line of instructions("COPY").filter((text) => text.startsWith("--from"))) {
+      const [, path = ""] = /^--from=build \/build\/(\S+) \.\/\S*$/.exec(line) ?? [];
+      expect(made.includes(path) || existsSync(new URL(path, root)), line).to.equal(true);
+    }
+  });
+
+  it("builds a project that exists and has the binary of package.json as a command", () => {
+    const [, project = ""] = /tsc -b (\S+)/.exec(instructions("RUN").join("\n")) ?? [];
+    expect(existsSync(new URL(`${project}/tsconfig.json`, root)), project).to.equal(true);
+    expect(manifest.scripts.start).to.include(`tsc -b ${project} && npm run --silent bundle && `);
+    expect(instructions("RUN").join("\n")).to.include(`tsc -b ${project} && npm run bundle && `);
+    const [workdir = ""] = instructions("WORKDIR").slice(-1);
+    expect(instructions("RUN")).to.include(
+      `chmod +x ${manifest.bin.balsa} && ln -s ${workdir}/${manifest.bin.balsa} /usr/local/bin/balsa`,
+    );
+    expect(instructions("ENTRYPOINT")).to.deep.equal(['["balsa"]']);
+    expect(files["kubernetes.yaml"]).to.include("exec balsa serve");
+  });
+
+  it("has a release of Node that this version supports, the same in both stages", () => {
+    const bases = instructions("FROM").map((line) => line.replace(" AS build", ""));
+    expect(new Set(bases)).to.have.lengthOf(1);
+    const release = Number(/^node:(\d+)-slim$/.exec(bases[0] ?? "")?.[1]);
+    expect(release % 2, "a release with long support").to.equal(0);
+    expect(release).to.be.at.least(22);
+  });
+
+  it("runs as the user that the other files name", () => {
+    expect(instructions("USER")).to.deep.equal(["1000:1000"]);
+    expect(files["kubernetes.yaml"]).to.match(/runAsUser: 1000\n +runAsGroup: 1000\n +fsGroup: 1000\n/);
+  });
+});
+
+describe("what is deployed", () => {
+  const settings = new Map(serveSettings.map((setting) => [variableOf(setting), setting]));
+  /** Of the other commands and tools that the files call. */
+  const foreignFlags = [
+    "--rm",
+    "--init",
+    "--from",
+    "--from-literal",
+    "--replicas",
+    "--omit",
+    "--previous",
+    "--wait",
+    "--from-file",
+    "--admin",
+    "--host",
+    "--dir",
+    "--yes",
+    "--token-file",
+    "--incarnation",
+    "--endpoints",
+    "--timeout-ms",
+    "--global",
+    "--now",
+    "--unit",
+    "--follow",
+    "--no-deps",
+  ];
+
+  for (const name of names) {
+    it(`sets only what a node can be told: ${name}`, () => {
+      const text = files[name] ?? "";
+      const flags = [...serveSettings.map(flagOf), ...foreignFlags];
+      for (const [flag] of text.matchAll(/(?<![\w-])--[a-z][a-z-]+/g)) expect(flags, flag).to.include(flag);
+      // That one is another's: Kubernetes makes it.
+      for (const [variable] of text.matchAll(/\bBALSA_(?!CLIENT_PORT\b)[A-Z_]+/g)) {
+        expect([...settings.keys()], variable).to.include(variable);
+      }
+    });
+
+    it(`names only the ports that the image exposes: ${name}`, () => {
+      const published = ["8092", "8093"];
+      const known = [...instructions("EXPOSE").join(" ").split(" "), ...published];
+      for (const [port] of (files[name] ?? "").matchAll(/\b[89]09\d\b/g)) expect(known, port).to.include(port);
+    });
+  }
+
+  it("listens outside loopback only with certificates and tokens, and tells others a name", () => {
+    for (const name of ["compose.yaml", "kubernetes.yaml"] as const) {
+      const text = files[name];
+      expect(text).to.match(/BALSA_HTTP\b.*0\.0\.0\.0:8091/);
+      for (const port of ["TLS", "PEER_TLS"]) {
+        for (const file of ["CERT", "KEY", "CA"])
+          expect(text).to.match(new RegExp(`\\bBALSA_${port}_${file}\\b.*/tls/`));
+      }
+      expect(text).to.match(/BALSA_TOKENS\b.*required/);
+      expect(text).not.to.include("BALSA_INSECURE");
+      expect(text).to.match(/BALSA_ADVERTISE_HTTP\b.*:8091/);
+      expect(text).to.match(/BALSA_ADVERTISE_RAFT\b.*:9091/);
+    }
+    expect(files["balsa.service"]).to.match(/^Environment=BALSA_TOKENS=required$/m);
+  });
+
+  it("is probed at routes that exist, and given the time to close that a node takes", () => {
+    const probes = [...(files["kubernetes.yaml"] ?? "").matchAll(/path: (\/\S+), port: http, scheme: HTTPS/g)].map(
+      ([, path]) => path,
+    );
+    expect(probes).to.deep.equal(["/livez", "/livez", "/readyz"]);
+    for (const path of [...probes, "/readyz"]) expect(findRoute(path ?? "")?.route.endpoints.has("GET")).to.equal(true);
+    const graceS = Number(/terminationGracePeriodSeconds: (\d+)/.exec(files["kubernetes.yaml"] ?? "")?.[1]);
+    const preStopS = Number(/command: \["sleep", "(\d+)"\]/.exec(files["kubernetes.yaml"] ?? "")?.[1]);
+    expect(graceS).to.be.above(preStopS + 10);
+    expect(Number(/stop_grace_period: (\d+)s/.exec(files["compose.yaml"] ?? "")?.[1])).to.be.above(10);
+  });
+
+  it("runs under systemd as a user of its own, with the directory and the time that a node needs", () => {
+    const unit = (files["balsa.service"] ?? "").split("\n");
+    expect(unit).to.include.members(["ExecStart=balsa serve", "DynamicUser=yes", "StateDirectory=balsa"]);
+    expect(unit.find((line) => line.startsWith("Environment="))).to.include("BALSA_DATA=/var/lib/balsa");
+    expect(Number(/^TimeoutStopSec=(\d+)$/m.exec(unit.join("\n"))?.[1])).to.be.above(10);
+  });
+
+  it("uses no specifier that systemd 247 lacks, and finds each credential where systemd puts it", () => {
+    const unit = files["balsa.service"] ?? "";
+    expect([...new Set(unit.match(/%./g))]).to.deep.equal(["%n"]);
+    const loaded = [...unit.matchAll(/^LoadCredential=([^:]+):/gm)].map(([, name]) => `/run/credentials/%n/${name}`);
+    const used = [...unit.matchAll(/TLS_\w+=(\S+)/g)].map(([, path]) => path);
+    expect([...new Set(used)]).to.have.members(loaded);
+  });
+
+  it("has certificates for every name under which Kubernetes clients are accepted", () => {
+    const [, allowed = ""] = /BALSA_ALLOWED_HOST\n +value: "(.+)"/.exec(files["kubernetes.yaml"] ?? "") ?? [];
+    const [, certified = ""] = /cert node \$pod --host (\S+)/.exec(files["README.md"] ?? "") ?? [];
+    expect(certified.split(",")).to.include.members(allowed.replaceAll("$(NAMESPACE)", "default").split(","));
+  });
+
+  it("builds nothing in the Compose command whose output is the token", () => {
+    expect(files["README.md"]).to.include(
+      "docker compose up certificates\ndocker compose run --rm -T --no-deps begin > ops.token\n",
+    );
+    expect(files["compose.yaml"]).to.match(/^x-node: &node\n(?: .*\n)* {2}pull_policy: never\n/m);
+  });
+
+  it("builds one image, for all nodes of a machine", () => {
+    expect(files["compose.yaml"]?.match(/^ +build:/gm)).to.have.length(1);
+    const images = [...(files["compose.yaml"] ?? "").matchAll(/^ +image: (.+)$/gm)].map(([, image]) => image);
+    expect(new Set(images)).to.deep.equal(new Set(["balsa"]));
+  });
+
+  it("has one node that may begin, in each place, and only when it is asked for", () => {
+    for (const name of ["compose.yaml", "kubernetes.yaml"])
+      expect(files[name]?.match(/--bootstrap/g)).to.have.length(1);
+    expect(files["compose.yaml"]).to.match(/\n {2}begin:\n {4}<<: \*node\n {4}profiles: \[begin\]\n/);
+    expect(files["kubernetes.yaml"]).to.include(
+      "configMapKeyRef: { name: balsa-bootstrap, key: node, optional: true }",
+    );
+  });
+});

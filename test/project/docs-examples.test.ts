@@ -1,0 +1,131 @@
+/**
+ * @module
+ * The programs that the docs show are those under support/examples, and these run.
+ */
+
+import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
+import { readdirSync, readFileSync } from "node:fs";
+import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { expect } from "chai";
+import { after, before, describe, it } from "mocha";
+import { type Cluster, startCluster } from "../../src/cluster/index.ts";
+import { makeAuthority, makeNodeCertificate } from "../support/certificates.ts";
+import { until } from "../support/until.ts";
+
+const root = new URL("../../../", import.meta.url);
+const sources = new URL("test/cluster/support/examples/", root);
+const compiled = new URL("../cluster/support/examples/", import.meta.url);
+const pages = ["README.md", ...readdirSync(new URL("docs/", root)).map((name) => `docs/${name}`)].filter((page) =>
+  page.endsWith(".md"),
+);
+
+/** What each example prints. One that watches goes on, and is ended when it has printed that. */
+const outputs: Readonly<Record<string, { readonly prints: string; readonly watches?: string }>> = {
+  cache: { prints: "Ann Lee\n" },
+  client: { prints: "config/host a\nconfig/port 8081\n" },
+  "closed-node": { prints: "" },
+  cluster: { prints: "" },
+  "cluster-tokens": { prints: "" },
+  election: { prints: "host-1:8080\n" },
+  lock: { prints: "" },
+  node: { prints: "" },
+  secure: { prints: "" },
+  readme: { prints: "8080\nonly one program at a time gets here\n" },
+  "store-cache": { prints: "true\n" },
+  watch: { prints: "put config/port ", watches: "config/port" },
+};
+
+describe("the examples of the docs", () => {
+  let cluster: Cluster;
+  let directory: string;
+
+  before(async () => {
+    cluster = await startCluster();
+    directory = await mkdtemp(join(tmpdir(), "balsa-examples-"));
+    await saveCertificates(join(directory, "certs"));
+  });
+
+  after(async () => {
+    await cluster.close();
+    await rm(directory, { recursive: true, force: true });
+  });
+
+  it("are all tested", () => {
+    const texts = readdirSync(sources).map((name) => readFileSync(new URL(name, sources), "utf8"));
+    for (const page of pages) {
+      for (const [, example = ""] of readFileSync(new URL(page, root), "utf8").matchAll(/^```ts\n(.*?)^```/gms)) {
+        expect(
+          texts.some((text) => text.includes(example)),
+          `${page}: ${example}`,
+        ).to.equal(true);
+      }
+    }
+  });
+
+  it("in JavaScript are the files of docs/examples/testing, each shown once", () => {
+    const folder = new URL("docs/examples/testing/", root);
+    const files = readdirSync(folder).map((name) => readFileSync(new URL(name, folder), "utf8"));
+    const shown = pages.flatMap((page) =>
+      [...readFileSync(new URL(page, root), "utf8").matchAll(/^```js\n(.*?)^```/gms)].map(([, text]) => text),
+    );
+    expect(shown).to.have.members(files);
+  });
+
+  for (const [name, { prints, watches }] of Object.entries(outputs)) {
+    it(`run: ${name}`, async () => {
+      const runnable = new URL(`./${name}.running.js`, compiled);
+      await writeFile(runnable, atThisCluster(readFileSync(new URL(`./${name}.js`, compiled), "utf8")));
+      const child = spawn(process.execPath, [fileURLToPath(runnable)], { cwd: directory, stdio: "pipe" });
+      try {
+        const said = outputOf(child);
+        if (watches === undefined) {
+          const [code] = await once(child, "close");
+          expect([code, said.text]).to.deep.equal([0, prints]);
+        } else {
+          await until(`it prints ${prints}`, async () => {
+            await cluster.client.put(watches, "changed");
+            return said.text.startsWith(prints) ? true : undefined;
+          });
+        }
+      } finally {
+        child.kill("SIGKILL");
+        await rm(runnable);
+      }
+    }).timeout(60_000); // Some start three nodes more, in a process of their own.
+  }
+
+  /** The pages name the ports of `npm start`; here others may use them. */
+  function atThisCluster(code: string): string {
+    const hosts = cluster.nodes.map(({ httpUrl }) => new URL(httpUrl).host);
+    return code
+      .replaceAll(/(http|raft): "[^"]+"/g, '$1: "127.0.0.1:0"')
+      .replaceAll(/"127\.0\.0\.1:809([123])"/g, (_, place) => JSON.stringify(hosts[Number(place) - 1]));
+  }
+});
+
+/** As `balsa cert` names them. */
+async function saveCertificates(directory: string): Promise<void> {
+  const authority = makeAuthority();
+  const node = makeNodeCertificate(authority, "n1");
+  await mkdir(directory);
+  for (const [name, text] of [
+    ["ca.crt", authority.cert] as const,
+    ["node-n1.crt", node.cert],
+    ["node-n1.key", node.key],
+  ])
+    await writeFile(join(directory, name), text, { mode: 0o600 });
+}
+
+function outputOf(child: ChildProcess): { readonly text: string } {
+  const said = { text: "" };
+  for (const stream of [child.stdout, child.stderr]) {
+    stream?.on("data", (chunk: Buffer) => {
+      said.text += chunk.toString();
+    });
+  }
+  return said;
+}

@@ -1,0 +1,166 @@
+/**
+ * @module
+ * The docs hold what the code has: tables of settings word for word, and only flags, variables and scripts that exist.
+ */
+
+import { readdirSync, readFileSync } from "node:fs";
+import { expect } from "chai";
+import type { Command } from "commander";
+import { describe, it } from "mocha";
+import { experiments } from "../../scripts/prove/main.ts";
+import { defaultTextOf, flagOf, type Setting, variableOf } from "../../src/cli/command/args/setting.ts";
+import { clientSettings, clusterSettings, serveSettings } from "../../src/cli/command/args/settings.ts";
+import { knownVariables } from "../../src/cli/command/args/variables.ts";
+import { makeProgram } from "../../src/cli/command/program.ts";
+
+const root = new URL("../../../", import.meta.url);
+const pages = ["README.md", ...pagesIn("docs/")];
+const manifest = JSON.parse(read("package.json")) as { version: string; scripts: Record<string, string> };
+const scripts = Object.keys(manifest.scripts);
+/** These are about scripts, Node, test runners and other stores as well, which have flags of their own. */
+const aboutMore = /^docs\/(?:architecture\/|development|guarantees|lineage|performance|testing)/;
+/** Of curl, npm and others that the pages call. */
+const foreignFlags = [
+  "--help",
+  "--data-binary",
+  "--cacert",
+  "--location-trusted",
+  "--cluster",
+  "--port",
+  "--json",
+  "--external",
+  "--import",
+  "--require",
+  "--input-type",
+  "--eval",
+  "--ulimit",
+  "--experimental-vm-modules",
+  "--ignore-scripts",
+  "--allow-git",
+  "--omit",
+];
+/** What `balsa lock` and `balsa watch` tell the commands that they run. */
+const variablesOfCommands = [
+  ...["NAME", "KEY", "FENCE"].map((name) => `BALSA_LOCK_${name}`),
+  ...["KIND", "KEY", "KEY_BASE64", "REVISION", "ID"].map((name) => `BALSA_WATCH_${name}`),
+];
+
+function pagesIn(folder: string): readonly string[] {
+  return readdirSync(new URL(folder, root), { withFileTypes: true }).flatMap((entry) => {
+    if (entry.isDirectory()) return pagesIn(`${folder}${entry.name}/`);
+    return entry.name.endsWith(".md") ? [`${folder}${entry.name}`] : [];
+  });
+}
+
+function read(page: string): string {
+  return readFileSync(new URL(page, root), "utf8");
+}
+
+/** As the page must have it. */
+function row(setting: Setting): string {
+  const { placeholder, choices, help } = setting;
+  const flag = placeholder === undefined ? flagOf(setting) : `${flagOf(setting)} <${placeholder}>`;
+  const byDefault = defaultTextOf(setting);
+  const explained = choices === undefined ? help : `${help}: ${choices.join(", ")}`;
+  return `| \`${flag}\` | \`${variableOf(setting)}\` | ${byDefault} | ${explained} |`;
+}
+
+/** Of the command and of all below it. */
+function flagsOf(command: Command): readonly string[] {
+  const own = command.options.flatMap(({ long }) => (typeof long === "string" ? [long] : []));
+  return [...own, ...command.commands.flatMap((below) => flagsOf(below))];
+}
+
+/** The rows of the first table after that line. */
+function rowsAfter(line: string): readonly string[] {
+  const lines = read("docs/command-line.md").split("\n");
+  const from = lines.indexOf(line);
+  expect(from, line).to.be.above(-1);
+  const table = lines.slice(from + 2);
+  return table.slice(2, table.indexOf(""));
+}
+
+describe("docs/command-line.md", () => {
+  for (const [line, settings] of [
+    ["Of `balsa serve`:", serveSettings],
+    ["Of `balsa cluster`:", clusterSettings],
+    ["Of the commands that ask a running cluster:", clientSettings],
+  ] as const) {
+    it(`has, in order, every setting: ${line}`, () => {
+      expect(rowsAfter(line)).to.deep.equal(settings.map(row));
+    });
+  }
+});
+
+describe("docs/embedding.md", () => {
+  it("lists exactly the options of startNode", () => {
+    const [, declared = ""] =
+      /^export interface NodeOptions \{$(.*?)^\}/ms.exec(read("src/cluster/options/options.ts")) ?? [];
+    const [, table = ""] = /^\| option \| default \|(.*?)\n\n/ms.exec(read("docs/embedding.md")) ?? [];
+    const options = [...declared.matchAll(/^ {2}readonly (\w+)/gm)].map(([, name]) => name);
+    expect(options).to.include("data");
+    expect([...table.matchAll(/^\| `(\w+)` \|/gm)].map(([, name]) => name)).to.have.members(options);
+  });
+});
+
+describe("versions in the docs", () => {
+  const texts = [...pages, "CHANGELOG.md", "scripts/deploy/README.md"].map((page) => ({ page, text: read(page) }));
+
+  it("match package.json", () => {
+    const tarballs = texts.flatMap(({ text }) => text.match(/balsa-[\d.]+tgz/g) ?? []);
+    expect([...new Set(tarballs)]).to.deep.equal([`balsa-${manifest.version}.tgz`]);
+    expect(read("CHANGELOG.md")).to.include(`\n## ${manifest.version}\n`);
+    expect(read("docs/formats.md")).to.include(`\n| ${manifest.version} |`);
+  });
+
+  it("are commit hashes only in the table of versions", () => {
+    const hashes = texts.flatMap(({ page, text }) =>
+      (text.match(/`(?=\d*[a-f])[0-9a-f]{7}`/g) ?? []).map((hash) => `${page} ${hash}`),
+    );
+    expect(hashes).to.deep.equal(["docs/formats.md `2e3d62e`", "docs/formats.md `dbe1cd9`"]);
+  });
+});
+
+describe("docs/guarantees.md", () => {
+  it("has the claim of every experiment", () => {
+    const rows = read("docs/guarantees.md").split("\n");
+    for (const { name, claim } of experiments) expect(rows).to.include(`| ${claim} | \`${name}\` |`);
+  });
+});
+
+describe("docs/architecture/reads-and-writes.md", () => {
+  it("names functions that exist, on the way of a write and of a read", () => {
+    const rows = read("docs/architecture/reads-and-writes.md").matchAll(/^\| [\d, ]+ \| \w+ \| (.+) \|$/gm);
+    const named = [...rows]
+      .flatMap(([, functions = ""]) => functions.match(/`[^`]+`/g) ?? [])
+      .filter((name) => !name.startsWith("`src/"));
+    const code = readdirSync(new URL("src/", root), { encoding: "utf8", recursive: true })
+      .filter((file) => file.endsWith(".ts"))
+      .map((file) => read(`src/${file}`))
+      .join("\n");
+    expect(named).to.have.length.above(20);
+    for (const name of named) {
+      const [owner = "", method = ""] = name.slice(1, -1).split(".");
+      const declared = method === "" ? `export function\\*? ${owner}\\b` : `^  ${method}\\(`;
+      expect(code, name).to.match(new RegExp(declared, "m"));
+      if (method !== "") expect(code, name).to.match(new RegExp(`class ${owner}\\b`));
+    }
+  });
+});
+
+describe("the docs", () => {
+  for (const page of pages) {
+    it(`name only flags, variables and scripts that exist: ${page}`, () => {
+      const text = read(page);
+      const flags = new Set([...flagsOf(makeProgram({ code: 0 })), ...foreignFlags]);
+      // Lines about `npm run` name the flags of scripts, not of the binary.
+      const aboutBinary = aboutMore.test(page) ? [] : text.split("\n").filter((line) => !line.includes("npm run"));
+      for (const [flag] of aboutBinary.join("\n").matchAll(/(?<![\w-])--[a-z][a-z-]+/g)) {
+        expect(flags, flag).to.include(flag);
+      }
+      const variables = new Set([...knownVariables, ...variablesOfCommands]);
+      for (const [name] of text.matchAll(/\bBALSA_[A-Z0-9_]+/g)) expect(variables, name).to.include(name);
+      for (const [, name] of text.matchAll(/\bnpm run ([a-z:-]+)/g)) expect(scripts).to.include(name);
+    });
+  }
+});

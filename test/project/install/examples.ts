@@ -1,0 +1,99 @@
+/**
+ * @module
+ * The tests that docs/testing.md shows, run as it says: in a project with the packed package and the test runner of the
+ * registry. `npm run examples` runs them, and so does `.ci/run`; `npm test` does not, since they need the registry.
+ */
+
+import { execFile } from "node:child_process";
+import { cp, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { expect } from "chai";
+import { after, before, describe, it } from "mocha";
+
+const root = fileURLToPath(new URL("../../../../", import.meta.url));
+/** For all that is fetched. What has not come by then is skipped. */
+const fetchMsMax = 180_000;
+const runMsMax = 120_000;
+/** How npm calls it when a registry does not answer, or does not give what is asked for. */
+const notFetched =
+  /code (?:E[45]\d\d|ENOTFOUND|EAI_AGAIN|ECONN\w+|E\w*TIMEDOUT|ERR_SOCKET_TIMEOUT|ENOTCACHED|ENETUNREACH)/;
+
+interface Outcome {
+  readonly code: unknown;
+  readonly output: string;
+  /** Whether it was ended because its time was up. The code does not tell: npm catches the signal and exits with 1. */
+  readonly isLate: boolean;
+}
+
+function run(directory: string, command: string, timeout: number): Promise<Outcome> {
+  const [program = "", ...args] = command.split(" ");
+  const options = { cwd: directory, timeout, shell: process.platform === "win32" };
+  return new Promise((resolve) => {
+    execFile(program, args, options, (error, stdout, stderr) => {
+      const code = error === null ? 0 : (error.code ?? error.signal);
+      resolve({ code, output: `${stdout}${stderr}`, isLate: error?.killed === true });
+    });
+  });
+}
+
+/** The commands in the page's table: what installs a runner, if anything has to, and what runs its test. */
+async function commandsOf(runner: string): Promise<{ readonly install: string | undefined; readonly test: string }> {
+  const page = await readFile(join(root, "docs/testing.md"), "utf8");
+  const row = page.split("\n").find((line) => line.startsWith(`| [${runner}]`)) ?? "";
+  const commands = [...row.matchAll(/`([^`]+)`/g)].map(([, command = ""]) => command);
+  const test = commands.pop();
+  if (test === undefined) throw new Error(`docs/testing.md has no command for ${runner}`);
+  return { install: commands[0], test };
+}
+
+describe("the examples of docs/testing.md", () => {
+  let directory: string;
+  let fetchUntil = 0;
+  /** Why Balsa's own dependencies could not be fetched. */
+  let missing: string | undefined;
+
+  before(async function () {
+    this.timeout(fetchMsMax + runMsMax);
+    directory = await mkdtemp(join(tmpdir(), "balsa-run-examples-"));
+    await cp(join(root, "docs/examples/testing"), directory, { recursive: true });
+    await writeFile(join(directory, "package.json"), '{"type":"module"}');
+    const packed = await run(root, `npm pack --ignore-scripts --silent --pack-destination ${directory}`, runMsMax);
+    expect(packed.code, packed.output).to.equal(0);
+    const file = (await readdir(directory)).find((name) => name.endsWith(".tgz"));
+    fetchUntil = performance.now() + fetchMsMax;
+    missing = await install(`npm install ./${file}`);
+  });
+
+  after(async () => {
+    await rm(directory, { recursive: true, force: true });
+  });
+
+  /** Why it could not be fetched; undefined when it is installed. Throws when npm fails by anything else. */
+  async function install(command: string): Promise<string | undefined> {
+    const left = Math.round(fetchUntil - performance.now());
+    const late = `${command}: not done within the ${fetchMsMax / 1_000} s for all runners`;
+    if (left <= 0) return late;
+    const quick = "--prefer-offline --no-audit --no-fund --loglevel=error --fetch-retries=0";
+    const { code, output, isLate } = await run(directory, `${command} ${quick}`, left);
+    if (isLate) return late;
+    const [reason] = notFetched.exec(output) ?? [];
+    if (reason !== undefined) return `${command}: ${reason}`;
+    expect(code, output).to.equal(0);
+    return undefined;
+  }
+
+  for (const runner of ["Mocha", "node:test", "Vitest", "Jest"]) {
+    it(`run with ${runner}`, async function () {
+      const commands = await commandsOf(runner);
+      const reason = missing ?? (commands.install === undefined ? undefined : await install(commands.install));
+      if (reason !== undefined) {
+        process.stdout.write(`${runner} is skipped: ${reason}\n`);
+        this.skip();
+      }
+      const { code, output } = await run(directory, commands.test, runMsMax);
+      expect(code, output).to.equal(0);
+    }).timeout(fetchMsMax + runMsMax);
+  }
+});

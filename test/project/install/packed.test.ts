@@ -1,0 +1,110 @@
+import { execFileSync } from "node:child_process";
+import { readdirSync, readFileSync } from "node:fs";
+import { posix } from "node:path";
+import { fileURLToPath } from "node:url";
+import { expect } from "chai";
+import { before, describe, it } from "mocha";
+import { flawsOfDocument } from "../../../scripts/tidy/documents.ts";
+
+const root = fileURLToPath(new URL("../../../../", import.meta.url));
+
+interface PackedFile {
+  readonly path: string;
+}
+
+/** What npm would pack of this build. It runs no script, so it changes nothing under other tests. */
+function packedFiles(): readonly string[] {
+  const args = ["pack", "--dry-run", "--json", "--ignore-scripts", "--silent"];
+  const answer: unknown = JSON.parse(
+    execFileSync("npm", args, { cwd: root, encoding: "utf8", shell: process.platform === "win32" }),
+  );
+  // npm 12 answers with an object by package name, older ones with an array.
+  const [packed] = Object.values(answer as object) as { readonly files: readonly PackedFile[] }[];
+  return (packed?.files ?? []).map(({ path }) => path).sort();
+}
+
+/** `dist/src/raft/step.d.ts` is of the kind `dist/src/raft/*.d.ts`. */
+function kindOf(path: string): string {
+  const [, folder = ""] = /^(dist\/(?:src|threads|scripts)(?:\/[\w-]+)?(?=\/)|docs(?=\/))/.exec(path) ?? [];
+  return folder === "" ? path : `${folder}/*${/(\.d)?\.\w+$/.exec(path)?.[0]}`;
+}
+
+/** The files of the package that a file imports. */
+function importsOf(path: string): readonly string[] {
+  const text = readFileSync(posix.join(root, path), "utf8");
+  const imports = text.matchAll(/^(?:import|export|\}).*?["'](\.[^"']+)["']/gm);
+  return [...imports].map(([, specifier = ""]) => {
+    const target = posix.join(posix.dirname(path), specifier);
+    return path.endsWith(".d.ts") ? target.replace(/\.(ts|js)$/, ".d.ts") : target;
+  });
+}
+
+/** These files, and what they import at any remove. */
+function withImports(entries: readonly string[]): readonly string[] {
+  const found = new Set(entries);
+  for (const path of found) for (const target of importsOf(path)) found.add(target);
+  return [...found];
+}
+
+interface Manifest {
+  readonly bin: { readonly balsa: string };
+  readonly main: string;
+  readonly types: string;
+  readonly typesVersions: { readonly "*": { readonly client: readonly string[] } };
+  readonly exports: Readonly<Record<string, unknown>>;
+}
+
+/** Every file that package.json leads to. */
+function filesNamed(): readonly string[] {
+  const manifest = JSON.parse(readFileSync(posix.join(root, "package.json"), "utf8")) as Manifest;
+  const { bin, main, types, typesVersions, exports } = manifest;
+  const named = JSON.stringify([bin, main, types, typesVersions, exports]).matchAll(
+    /"((?:\.\/)?[\w./-]+\.(?:js|ts|json))"/g,
+  );
+  return [...new Set([...named].map(([, path = ""]) => posix.normalize(path)))];
+}
+
+describe("the package", () => {
+  let packed: readonly string[] = [];
+
+  before(() => {
+    packed = packedFiles();
+  });
+
+  it("holds the code, the types that users see, the pages and the deployment files: nothing else", () => {
+    const folders = readFileSync(posix.join(root, "tsconfig.json"), "utf8").matchAll(/"path": "src\/([\w-]+)/g);
+    const code = [...new Set([...folders].map(([, folder = ""]) => `dist/src/${folder}/*.js`))];
+    const kinds = [
+      ...code,
+      ...["actor", "client", "cluster", "errors", "store-cache", "tls"].map((folder) => `dist/src/${folder}/*.d.ts`),
+      ...["dist/src/cli/*.json", "dist/threads/*.cjs"],
+      ...["CHANGELOG.md", "LICENSE", "README.md", "docs/*.md", "package.json"],
+      ...readdirSync(posix.join(root, "scripts/deploy")).map((name) => `scripts/deploy/${name}`),
+    ];
+    expect([...new Set(packed.map(kindOf))]).to.have.members(kinds);
+  });
+
+  it("holds each file that package.json names, and all that they and the other programs import", () => {
+    const programs = packed.filter((path) => path.endsWith(".js"));
+    const needed = withImports([...filesNamed(), ...programs]);
+    expect(needed).to.include("dist/src/client/index.d.ts");
+    expect(needed.filter((path) => !packed.includes(path))).to.deep.equal([]);
+  });
+
+  it("has no dead link in its pages", () => {
+    const read = (path: string): string | undefined =>
+      packed.includes(path) ? readFileSync(posix.join(root, path), "utf8") : undefined;
+    const dead = packed
+      .filter((path) => path.endsWith(".md"))
+      .flatMap((path) => flawsOfDocument(path, read(path) ?? "", read).map(({ why }) => `${path}: ${why}`))
+      .filter((flaw) => flaw.includes("a link to"));
+    expect(dead).to.deep.equal([]);
+  });
+
+  it("names no source map, since it has none", () => {
+    const naming = packed
+      .filter((path) => path.endsWith(".js"))
+      .filter((path) => readFileSync(posix.join(root, path), "utf8").includes("//# sourceMappingURL="));
+    expect(naming).to.deep.equal([]);
+  });
+});

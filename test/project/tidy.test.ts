@@ -1,0 +1,129 @@
+/**
+ * @module
+ * The tidy check sees what it is there for, and nothing else.
+ */
+
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { flawsOfCitations, flawsOfDocument } from "../../scripts/tidy/documents.ts";
+import { complaintsOf } from "../../scripts/tidy/main.ts";
+
+const header = "/**\n * @module\n * What it knows.\n */\n";
+
+function whys(file: string, text: string): readonly string[] {
+  return complaintsOf(file, text).map(({ line, why }) => `${line}: ${why}`);
+}
+
+function lines(count: number): string {
+  return "  step();\n".repeat(count);
+}
+
+describe("the tidy check", () => {
+  it("is content with a tidy file", () => {
+    const text = `${header}import type { Term } from "../raft/types.ts";\n\nexport function a(): Term {\n${lines(68)}}\n`;
+    expect(whys("src/kv/a.ts", text)).to.deep.equal([]);
+  });
+
+  it("sees a file that is too long, and one without a header", () => {
+    expect(whys("src/kv/a.ts", header + "\n".repeat(396))).to.deep.equal([]);
+    expect(whys("src/kv/a.ts", header + "\n".repeat(397))).to.deep.equal(["401: 401 lines; a file has at most 400"]);
+    expect(whys("src/kv/a.ts", "const a = 1;\n")).to.have.length(1);
+    expect(whys("test/kv/a.test.ts", "const a = 1;\n")).to.deep.equal([]);
+  });
+
+  it("sees functions, methods and arrows that are too long, wherever their signature ends", () => {
+    for (const opening of [
+      "export function a(): void {",
+      "async function a() {",
+      "const a = (): void => {",
+      "class A {\n  #a(b: string): void {",
+      "function a(\n  b: string,\n): void {",
+    ]) {
+      const indentation = opening.startsWith("class") ? "  " : "";
+      const of = (count: number): string => `${header}${opening}\n${lines(count)}${indentation}}\n`;
+      expect(whys("src/kv/a.ts", of(68)), opening).to.deep.equal([]);
+      expect(whys("src/kv/a.ts", of(69)).join(), opening).to.match(/^\d+: a function of 71 lines/);
+    }
+  });
+
+  it("lets a describe and a loop be long", () => {
+    expect(whys("test/kv/a.test.ts", `describe("a", () => {\n${lines(100)}});\n`)).to.deep.equal([]);
+    expect(whys("src/kv/a.ts", `${header}if (a) {\n${lines(100)}}\n`)).to.deep.equal([]);
+  });
+
+  it("sees words that may not stay, in code and in comments", () => {
+    const later = ["TO", "DO"].join("");
+    const anything = ["a", "ny"].join("");
+    const only = ["it.on", 'ly("a")'].join("");
+    expect(whys("src/kv/a.ts", `${header}// ${later}: more\n`)).to.deep.equal(["5: something left for later"]);
+    expect(whys("src/kv/a.ts", `${header}const a: ${anything} = 1;\n// a: ${anything} of them\n`)).to.deep.equal([
+      "5: an any",
+    ]);
+    expect(whys("test/kv/a.test.ts", only)).to.deep.equal(["1: a test that hides the others"]);
+  });
+
+  it("sees checks that fail for values of another realm, in what programs import", () => {
+    const foreign =
+      "an instanceof that is false for a value of another realm (Jest): see errors/caught.ts and kv/bytes.ts";
+    expect(whys("src/kv/a.ts", `${header}const a = b instanceof Uint8Array;\n`)).to.deep.equal([`5: ${foreign}`]);
+    expect(whys("src/kv/a.ts", `${header}const a = b instanceof OwnError;\n`)).to.deep.equal([]);
+    expect(whys("test/kv/a.test.ts", "const a = b instanceof Error;\n")).to.deep.equal([]);
+  });
+
+  it("sees code of a layer of which only types may be imported, and layers that may not be imported at all", () => {
+    const from = (path: string, file: string): readonly string[] => whys(file, `${header}import ${path};\n`);
+    expect(from('type { A } from "../raft/types.ts"', "src/kv/a.ts")).to.deep.equal([]);
+    expect(from('{ a } from "../raft/types.ts"', "src/kv/a.ts")).to.deep.equal(["5: kv may not import code of raft"]);
+    expect(from('type { A } from "../../storage/a.ts"', "src/actors/raft/a.ts")).to.have.length(1);
+    expect(from('{ a } from "../client/a.ts"', "src/errors/a.ts")).to.have.length(1);
+    expect(from('{\n  a,\n} from "../client/a.ts"', "src/errors/a.ts")).to.have.length(1);
+    expect(whys("src/cli/a.ts", `${header}const a = await import("../raft/step.ts");\n`)).to.have.length(1);
+  });
+});
+
+describe("the check of documents", () => {
+  const files = new Map([
+    ["docs/a.md", "# A page\n\n## `balsa` at work!\n\n```\n# No heading\n```\n"],
+    ["docs/inside/b.md", "# B\n"],
+    ["README.md", "# Balsa\n"],
+    ["test/kv/NOTES.md", "# Notes\n"],
+    ["src/a.ts", ""],
+  ]);
+  const read = (path: string): string | undefined => files.get(path);
+  const linked = (text: string): readonly string[] =>
+    flawsOfDocument("docs/inside/b.md", text, read).map(({ line, why }) => `${line}: ${why}`);
+  const cited = (text: string): readonly string[] =>
+    flawsOfCitations("test/kv/a.ts", text, read).map(({ line, why }) => `${line}: ${why}`);
+
+  it("finds links to files and headings that do not exist", () => {
+    expect(
+      linked("[a](../a.md) [b](#b) [c](../a.md#balsa-at-work) [d](../../src/a.ts) [e](https://a.b/c)"),
+    ).to.deep.equal([]);
+    expect(linked("\n[a](a.md)")).to.deep.equal(["2: a link to docs/inside/a.md, which does not exist"]);
+    expect(linked("[a](../a.md#no-heading)")).to.deep.equal([
+      "1: a link to #no-heading, a heading that docs/a.md does not have",
+    ]);
+    expect(linked("```\n[a](a.md)\n```")).to.deep.equal([]);
+  });
+
+  it("finds prose that is too wide, but lets tables and code be", () => {
+    const wide = "a".repeat(121);
+    expect(linked(wide)).to.have.length(1);
+    expect(linked(`| ${wide} |\n\`\`\`\n${wide}\n\`\`\``)).to.deep.equal([]);
+  });
+
+  it("finds sentences that are too long, over several lines, but not over two items of a list", () => {
+    const words = (count: number): string => "a ".repeat(count);
+    expect(linked(`One.\n\n${words(20)}\n${words(20)}end.`)).to.deep.equal(["3: a sentence of 41 words; at most 40"]);
+    expect(linked(`- ${words(20)}\n- ${words(25)}\n\n${words(20)}. Then ${words(20)}.`)).to.deep.equal([]);
+  });
+
+  it("finds citations of pages and headings that do not exist, also over two lines of a comment", () => {
+    expect(cited('// README.md, docs/a.md, and docs/a.md, "A page"; NOTES.md lies beside this file')).to.deep.equal([]);
+    expect(cited('/**\n * See docs/a.md, "balsa at\n * work!".\n */')).to.deep.equal([]);
+    expect(cited("\n// docs/c.md")).to.deep.equal(["2: cites docs/c.md, which does not exist"]);
+    expect(cited('/**\n * (docs/a.md,\n * "No heading")')).to.deep.equal([
+      '2: cites docs/a.md, "No heading", which does not exist',
+    ]);
+  });
+});

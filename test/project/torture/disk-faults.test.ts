@@ -1,0 +1,53 @@
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { after, before, describe, it } from "mocha";
+import { buildDiskFaults } from "../../../scripts/torture/abilities.ts";
+import { DiskFaults, type Faults } from "../../../scripts/torture/disk-faults.ts";
+
+/** Writes and syncs a file three times, and prints what came of it. */
+const program = `
+  const fs = require("node:fs");
+  const file = fs.openSync(process.argv[1], "w");
+  const outcomes = [];
+  for (const call of [() => fs.writeSync(file, "x"), () => fs.fdatasyncSync(file)])
+    for (let times = 0; times < 3; times++) {
+      try { call(); outcomes.push("done"); } catch (error) { outcomes.push(error.code); }
+    }
+  console.log(outcomes.join(" "));
+`;
+
+describe("disk faults", () => {
+  let directory: string;
+  let faults: DiskFaults;
+
+  before(function () {
+    directory = mkdtempSync(join(tmpdir(), "balsa-faults-"));
+    const library = join(directory, "faults.so");
+    try {
+      buildDiskFaults(library);
+    } catch {
+      process.stdout.write("    skipped: there is no C compiler for Linux here\n");
+      this.skip();
+    }
+    faults = new DiskFaults(library, join(directory, "faults"));
+  });
+
+  after(() => rmSync(directory, { recursive: true }));
+
+  function outcomesWith(asked: Faults): string {
+    faults.set(asked);
+    const [command = "", ...within] = faults.within;
+    const args = [...within, process.execPath, "-e", program, join(directory, "file")];
+    return execFileSync(command, args, { encoding: "utf8" }).trim();
+  }
+
+  it("fail as often as they are told, writes and syncs each by themselves", () => {
+    expect(outcomesWith({})).to.equal("done done done done done done");
+    expect(outcomesWith({ writes: 1 })).to.equal("EIO done done done done done");
+    expect(outcomesWith({ syncs: 2 })).to.equal("done done done EIO EIO done");
+    expect(outcomesWith({ writes: -1, syncs: -1 })).to.equal("EIO EIO EIO EIO EIO EIO");
+  });
+});

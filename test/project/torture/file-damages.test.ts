@@ -1,0 +1,52 @@
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { Random, Turns } from "../../../scripts/stage/random.ts";
+import { harmFile, removeFolders } from "../../../scripts/torture/file-damages.ts";
+
+const names = ["identity.json", "log/1.segment", "log/2.segment", "state/CURRENT"];
+const content = Buffer.alloc(20_000, "0123456789");
+
+describe("damages to the files of a directory", () => {
+  let directory: string;
+  let random: Random;
+  let turns: Turns;
+
+  beforeEach(() => {
+    directory = mkdtempSync(join(tmpdir(), "balsa-torture-"));
+    random = new Random(1);
+    turns = new Turns();
+    for (const folder of ["log", "state"]) mkdirSync(join(directory, folder));
+    for (const name of names) writeFileSync(join(directory, name), content);
+  });
+
+  afterEach(() => rmSync(directory, { recursive: true }));
+
+  const changed = (): readonly string[] =>
+    names.filter((name) => {
+      try {
+        return !readFileSync(join(directory, name)).equals(content);
+      } catch {
+        return true; // It is missing.
+      }
+    });
+
+  for (const harm of ["a flipped bit", "cut to half", "cut by 10 KB", "empty", "missing"] as const) {
+    it(`hit one file at a time, and say which: ${harm}`, () => {
+      const name = harmFile(harm, directory, random, turns);
+      expect(changed()).to.deep.equal([name]);
+    });
+  }
+
+  it("hit every kind of file before any kind twice", () => {
+    const kinds = names.slice(0, 3).map(() => harmFile("a flipped bit", directory, random, turns).replace(/\d/, "#"));
+    expect(kinds).to.have.members(["identity.json", "log/#.segment", "state/CURRENT"]);
+  });
+
+  it("remove as many folders as they are told", () => {
+    expect(removeFolders(2, directory, random, turns).split(", ")).to.have.members(["log", "state"]);
+    expect(readdirSync(directory)).to.deep.equal(["identity.json"]);
+  });
+});

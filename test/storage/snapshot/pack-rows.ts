@@ -1,9 +1,0 @@
-import type { Row } from "../../../src/kv/row.ts";
-import { PackedRows } from "../../../src/storage/snapshot/format.ts";
-
-/** All of them in one piece. */
-export function packRows(rows: readonly Row[]): Uint8Array<ArrayBuffer> {
-  const packed = new PackedRows(0);
-  for (const row of rows) packed.add(row);
-  return packed.bytes.slice();
-}

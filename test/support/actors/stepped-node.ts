@@ -1,0 +1,292 @@
+/**
+ * @module
+ * A whole node without threads, sockets or time: the four actors' own turns, over edges that are arrays and a
+ * disk that is memory. What crosses an edge is encoded and decoded, as between threads.
+ */
+
+import { crc32 } from "node:zlib";
+import { ingressDefaults } from "../../../src/actors/ingress/limits.ts";
+import type { IngressRequest, Outcome } from "../../../src/actors/ingress/request.ts";
+import { createIngress, type Ingress, type IngressInput } from "../../../src/actors/ingress/step.ts";
+import {
+  createLogActor,
+  type LogActor,
+  type LogInput,
+  logActorOptions,
+  turn as turnLog,
+} from "../../../src/actors/log/log-actor.ts";
+import type { RaftConfig } from "../../../src/actors/protocol/config.ts";
+import type { MemberHealth, SpaceChanged, StateMismatch } from "../../../src/actors/protocol/ingress-raft.ts";
+import type { Comparison } from "../../../src/actors/raft/comparison-state.ts";
+import type { RaftActorEffects, RaftActorInput } from "../../../src/actors/raft/input.ts";
+import { createRaftActor, type RaftActorState } from "../../../src/actors/raft/state.ts";
+import { turn as turnRaft } from "../../../src/actors/raft/step/step.ts";
+import type { StoreInput } from "../../../src/actors/store/input.ts";
+import { createStore, type StoreState } from "../../../src/actors/store/state.ts";
+import { turn as turnStore } from "../../../src/actors/store/step.ts";
+import type { PeerMessage } from "../../../src/actors/transport/wire/message-parser.ts";
+import { decode, encode } from "../../../src/base/cbor/codec.ts";
+import { currentKey } from "../../../src/kv/rows/keys.ts";
+import { emptyMeta, type StateMeta } from "../../../src/kv/rows/meta.ts";
+import { encodeValue } from "../../../src/kv/rows/record.ts";
+import type { Room } from "../../../src/raft/log/room.ts";
+import { type Configuration, emptyConfiguration } from "../../../src/raft/types.ts";
+import { SegmentLog } from "../../../src/storage/log/segments/segment-log.ts";
+import { RowStateView } from "../../../src/storage/state/level-state-view.ts";
+import { MemoryStateStorage } from "../../../src/storage/state/memory-state-storage.ts";
+import type { MemoryLogFiles } from "../../unit/storage/log/memory-log-files.ts";
+import { NumberedTicket, numberOf } from "../numbered-tickets.ts";
+
+const endless = Number.POSITIVE_INFINITY;
+
+/** A message between two nodes, in flight. */
+export interface InFlight {
+  readonly from: string;
+  /** Of the sender's data directory. */
+  readonly incarnation: string;
+  /** Of the sender's release. */
+  readonly levelMax: number;
+  readonly to: string;
+  readonly message: PeerMessage;
+}
+
+/** What outlives a crash: the files of the log. The state is rebuilt from it, as after a lost disk cache. */
+export interface Disk {
+  readonly log: MemoryLogFiles;
+}
+
+export class SteppedNode {
+  readonly id: string;
+  readonly incarnation: string;
+  /** What this node has sent and the network has not taken. */
+  readonly sent: InFlight[] = [];
+  /** By request id. */
+  readonly answers: Map<number, Outcome> = new Map();
+  /** While true, the store handles none of its inputs. */
+  isStoreHung = false;
+  readonly #raft: RaftActorState;
+  readonly #log: LogActor;
+  readonly #logStore: SegmentLog;
+  readonly #store: StoreState;
+  readonly #storage: MemoryStateStorage;
+  readonly #ingress: Ingress;
+  readonly #view: RowStateView;
+  readonly #mailboxes: { raft: RaftActorInput[]; log: LogInput[]; store: StoreInput[]; ingress: IngressInput[] };
+  #nowMs = 0;
+  #lastRequestId = 0;
+
+  private constructor(config: RaftConfig, logStore: SegmentLog, opened: ReturnType<typeof createLogActor>) {
+    this.id = config.identity.nodeId;
+    this.incarnation = config.identity.incarnation;
+    this.#raft = createRaftActor(config);
+    this.#log = opened.actor;
+    this.#logStore = logStore;
+    this.#storage = new MemoryStateStorage();
+    const origin = Number.parseInt(this.id.slice(1), 10);
+    const limits = { bytesMax: 1 << 20, ageMax: 3_600_000, revisionsMin: 100 };
+    const generation = {
+      generation: 1,
+      path: "memory",
+      reader: this.#storage,
+      meta: emptyMeta,
+      configuration: emptyConfiguration,
+    };
+    this.#store = createStore(
+      { origin, limits, batchEntriesMax: 64, itemsPerStep: 8, dueRowsMax: 8, redoBytesMax: 0 },
+      generation,
+      0,
+    );
+    this.#ingress = createIngress({
+      ...ingressDefaults,
+      nodeId: this.id,
+      origin,
+      pendingRequestsMax: 1_000,
+      proposalsInFlightMax: 100,
+      leaseReads: config.options.voteHoldMs > 0,
+    });
+    const meta = (): StoreState["meta"] => this.#store.meta;
+    this.#view = new RowStateView(
+      (key) => this.#storage.get(key),
+      { get: (cell) => (cell === "revisionApplied" ? meta().revision : meta().compactedRevision) },
+      async () => undefined,
+      () => this.#storage.moment(),
+    );
+    this.#mailboxes = { raft: [], log: [], store: [], ingress: [] };
+    for (const message of opened.effects.replies) this.#mailboxes.raft.push({ kind: "fromLog", message });
+  }
+
+  static async start(config: RaftConfig, disk: Disk): Promise<SteppedNode> {
+    const logStore = new SegmentLog(disk.log);
+    const node = new SteppedNode(config, logStore, createLogActor(await logStore.open(), logActorOptions));
+    await node.#stepStore();
+    return node;
+  }
+
+  get role(): string {
+    return this.#raft.shown?.role ?? "follower";
+  }
+
+  /** As it has applied them. */
+  get members(): Configuration {
+    return this.#raft.shown?.configuration ?? emptyConfiguration;
+  }
+
+  get meta(): StateMeta {
+    return this.#store.meta;
+  }
+
+  /** Cluster time by which its store ends leases, while it leads. */
+  get timeTold(): number {
+    return this.#store.expiry.now;
+  }
+
+  get comparison(): Comparison {
+    return this.#raft.comparison;
+  }
+
+  /** As `/status` shows them. */
+  get alarms(): readonly StateMismatch[] {
+    return this.#ingress.node.alarms;
+  }
+
+  /** Whose disks are short of space, as `/status` shows it. */
+  get space(): SpaceChanged {
+    return this.#ingress.node.space;
+  }
+
+  /** The members as this node sees them while it leads. */
+  get health(): readonly MemberHealth[] {
+    return this.#ingress.node.health;
+  }
+
+  /** Delivers the watchdog's finding to raft. */
+  setStalled(isStalled: boolean): void {
+    this.#mailboxes.raft.push({ kind: "stallChanged", isStalled });
+  }
+
+  /** Its disk has that much room from now on. */
+  haveRoom(room: Room): void {
+    this.#mailboxes.raft.push({ kind: "fromStore", message: { kind: "roomChanged", room } });
+  }
+
+  /** What no command does: from now on the record of a key here has another value, and a checksum that fits it. */
+  alter(key: string, value: string): void {
+    const [name, bytes] = [new TextEncoder().encode(key), new TextEncoder().encode(value)];
+    const { record } = this.#view.read(name);
+    if (record === undefined) throw new RangeError(`${this.id} has no ${key}`);
+    const { row } = encodeValue(name, { ...record, value: bytes }, crc32);
+    void this.#storage.write([{ key: currentKey(name), value: row }]);
+  }
+
+  /** Gives the id under which the answer will stand in `answers`. */
+  ask(request: IngressRequest): number {
+    const requestId = ++this.#lastRequestId;
+    this.#mailboxes.ingress.push({
+      kind: "request",
+      ticket: new NumberedTicket(requestId),
+      request,
+      deadlineMs: endless,
+    });
+    return requestId;
+  }
+
+  read(key: string): string | undefined {
+    const { record } = this.#view.read(new TextEncoder().encode(key));
+    return record === undefined ? undefined : new TextDecoder().decode(record.value);
+  }
+
+  tick(milliseconds: number): void {
+    this.#nowMs += milliseconds;
+    this.#mailboxes.raft.push({ kind: "tick" });
+    this.#mailboxes.ingress.push({ kind: "tick" });
+  }
+
+  /** Time passes and the process does not notice. */
+  sleep(milliseconds: number): void {
+    this.#nowMs += milliseconds;
+  }
+
+  receive({ from, incarnation, levelMax, message }: InFlight): void {
+    const { raft } = this.#mailboxes;
+    if (message.kind === "core")
+      raft.push({ kind: "fromPeer", message: message.message, entries: message.entries, incarnation, levelMax });
+    else raft.push({ kind: "serviceFromPeer", from, incarnation, message: message.message });
+  }
+
+  /** A turn of each actor that has something to do. False when none has. */
+  async step(): Promise<boolean> {
+    const { raft, log, ingress } = this.#mailboxes;
+    const store = this.isStoreHung ? [] : this.#mailboxes.store;
+    if (raft.length + log.length + store.length + ingress.length === 0) return false;
+    if (ingress.length > 0) this.#stepIngress();
+    if (raft.length > 0) this.#stepRaft();
+    if (log.length > 0) await this.#stepLog();
+    if (store.length > 0) await this.#stepStore();
+    return true;
+  }
+
+  #stepIngress(): void {
+    const { appliedIndex, revision } = this.#store.meta;
+    const inputs = this.#mailboxes.ingress.splice(0);
+    const effects = this.#ingress.turn(inputs, { nowMs: this.#nowMs, appliedIndex, revision });
+    for (const message of acrossThreads(effects.toRaft)) this.#mailboxes.raft.push({ kind: "fromIngress", message });
+    for (const message of acrossThreads(effects.toStore)) this.#mailboxes.store.push({ kind: "ingress", message });
+    for (const { ticket, outcome } of effects.answers) this.answers.set(numberOf(ticket), outcome);
+    if (effects.openView === null) return;
+    this.#mailboxes.ingress.push({ kind: "viewOpened", generation: effects.openView.generation });
+  }
+
+  #stepRaft(): void {
+    const effects: RaftActorEffects = turnRaft(this.#raft, this.#mailboxes.raft.splice(0), {
+      nowMs: this.#nowMs,
+      appliedIndex: this.#store.meta.appliedIndex,
+      applySteps: 0,
+      logAllowanceBytes: 0,
+      stateAwaited: this.#ingress.awaitsState,
+      leases: this.#store.meta.leases,
+    });
+    for (const message of acrossThreads(effects.toLog)) this.#mailboxes.log.push({ kind: "received", message });
+    for (const message of acrossThreads(effects.toStore)) this.#mailboxes.store.push({ kind: "raft", message });
+    const toIngress = acrossThreads(effects.toIngress);
+    if (toIngress.length > 0) this.#mailboxes.ingress.push({ kind: "raft", messages: toIngress });
+    for (const { message, entries } of effects.toPeers) {
+      this.#send(message.to, { kind: "core", message, entries });
+    }
+    for (const { to, message } of effects.serviceToPeers) {
+      this.#send(to, { kind: "service", message });
+    }
+  }
+
+  #send(to: string, message: PeerMessage): void {
+    const { levelMax } = this.#raft.config.options;
+    this.sent.push({ from: this.id, incarnation: this.incarnation, levelMax, to, message });
+  }
+
+  async #stepLog(): Promise<void> {
+    const { reads, write, replies } = turnLog(this.#log, this.#mailboxes.log.splice(0));
+    for (const message of acrossThreads(replies)) this.#mailboxes.raft.push({ kind: "fromLog", message });
+    for (const range of reads) {
+      const entries = await this.#logStore.read(range);
+      this.#mailboxes.log.push({ kind: "entriesRead", from: range.from, entries });
+    }
+    if (write === null) return;
+    const { bytes } = await this.#logStore.write(write);
+    this.#mailboxes.log.push({ kind: "written", bytes });
+  }
+
+  async #stepStore(): Promise<void> {
+    const effects = turnStore(this.#store, this.#mailboxes.store.splice(0));
+    if (effects.write !== null) {
+      await this.#storage.write(effects.write.rows);
+      this.#mailboxes.store.push({ kind: "written" });
+    }
+    for (const message of acrossThreads(effects.toRaft)) this.#mailboxes.raft.push({ kind: "fromStore", message });
+    const progress = effects.progress !== null && this.#ingress.awaitsState ? [effects.progress] : [];
+    const toIngress = acrossThreads([...effects.toIngress, ...progress]);
+    if (toIngress.length > 0) this.#mailboxes.ingress.push({ kind: "store", messages: toIngress });
+  }
+}
+
+function acrossThreads<Message>(messages: readonly Message[]): readonly Message[] {
+  return messages.length === 0 ? [] : (decode(encode(messages)) as readonly Message[]);
+}

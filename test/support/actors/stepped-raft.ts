@@ -1,0 +1,161 @@
+/**
+ * @module
+ * One raft actor with its log actor on a disk that is memory; store, ingress and peers are the test. It starts at a
+ * snapshot, in term 1, as one of three voters.
+ */
+
+import {
+  createLogActor,
+  type LogActor,
+  type LogInput,
+  logActorOptions,
+  turn,
+} from "../../../src/actors/log/log-actor.ts";
+import type { RaftConfig } from "../../../src/actors/protocol/config.ts";
+import type { RaftToIngress } from "../../../src/actors/protocol/ingress-raft.ts";
+import type { RaftToStore } from "../../../src/actors/protocol/raft-store.ts";
+import type { RaftActorEffects, RaftActorInput, SendSnapshot } from "../../../src/actors/raft/input.ts";
+import { createRaftActor, type RaftActorState, startedCore } from "../../../src/actors/raft/state.ts";
+import { turn as turnRaft } from "../../../src/actors/raft/step/step.ts";
+import type { Message } from "../../../src/raft/message.ts";
+import type { RaftState } from "../../../src/raft/state.ts";
+import type { SnapshotMetadata } from "../../../src/raft/types.ts";
+import { levelMax } from "../../../src/storage/format/level.ts";
+import { SegmentLog } from "../../../src/storage/log/segments/segment-log.ts";
+import { MemoryLogFiles } from "../../unit/storage/log/memory-log-files.ts";
+import { configurationOf, noneCommitted } from "../core-node.ts";
+import { configOf } from "./stepped-cluster.ts";
+
+export const configuration: SnapshotMetadata["configuration"] = configurationOf(["n1", "n2", "n3"]);
+
+export function snapshotAt(lastIncludedIndex: number): SnapshotMetadata {
+  return { lastIncludedIndex, lastIncludedTerm: 1, lastIncludedTime: 0, configuration };
+}
+
+export class SteppedRaft {
+  readonly state: RaftActorState;
+  readonly files: MemoryLogFiles;
+  /** All that was said so far. */
+  readonly toStore: RaftToStore[] = [];
+  readonly toPeers: Message[] = [];
+  readonly serviceToPeers: RaftActorEffects["serviceToPeers"] = [];
+  /** A frame a turn that had something to say. */
+  readonly toIngress: (readonly RaftToIngress[])[] = [];
+  readonly sendSnapshots: SendSnapshot[] = [];
+  deferralsBegun = 0;
+  /** As the board shows them. */
+  appliedIndex = 0;
+  stateAwaited = false;
+  applySteps = 0;
+  logAllowanceBytes = 0;
+  readonly #log: LogActor;
+  readonly #storage: SegmentLog;
+  #nowMs = 0;
+
+  private constructor(files: MemoryLogFiles, storage: SegmentLog, log: LogActor, config: Partial<RaftConfig>) {
+    // Its directory has the name that `memberOf` gives it.
+    const identity = { nodeId: "n1", clusterId: "stepped", incarnation: "n1" };
+    this.state = createRaftActor({ ...configOf("n1", false), identity, ...config });
+    this.files = files;
+    this.#storage = storage;
+    this.#log = log;
+  }
+
+  static async start(snapshot: SnapshotMetadata, config: Partial<RaftConfig> = {}): Promise<SteppedRaft> {
+    const files = new MemoryLogFiles();
+    const before = new SegmentLog(files);
+    await before.open();
+    const hardState = { currentTerm: 1, votedFor: null };
+    await before.write([
+      { kind: "append", firstIndex: 1, entries: [], hardState, term: 0, lastIndex: 0 },
+      { kind: "reset", snapshot },
+    ]);
+    const storage = new SegmentLog(files);
+    const { actor, effects } = createLogActor(await storage.open(), logActorOptions);
+    const raft = new SteppedRaft(files, storage, actor, config);
+    const { lastIncludedIndex: appliedIndex, lastIncludedTerm: appliedTerm, configuration } = snapshot;
+    await raft.turn(...effects.replies.map((message) => ({ kind: "fromLog", message }) as const), {
+      kind: "fromStore",
+      message: { kind: "opened", appliedIndex, appliedTerm, configuration },
+    });
+    return raft;
+  }
+
+  get core(): RaftState {
+    return startedCore(this.state);
+  }
+
+  hear(message: Message): Promise<void> {
+    return this.turn({ kind: "fromPeer", message, entries: undefined, incarnation: "", levelMax });
+  }
+
+  /** One turn of those inputs, then as many as the log's answers need. */
+  async turn(...inputs: readonly RaftActorInput[]): Promise<void> {
+    let waiting = inputs;
+    while (waiting.length > 0) {
+      this.#nowMs += 1;
+      const effects: RaftActorEffects = turnRaft(this.state, waiting, {
+        nowMs: this.#nowMs,
+        appliedIndex: this.appliedIndex,
+        applySteps: this.applySteps,
+        logAllowanceBytes: this.logAllowanceBytes,
+        stateAwaited: this.stateAwaited,
+        leases: 0,
+      });
+      this.toStore.push(...effects.toStore);
+      if (effects.toIngress.length > 0) this.toIngress.push(effects.toIngress);
+      this.toPeers.push(...effects.toPeers.map(({ message }) => message));
+      this.serviceToPeers.push(...effects.serviceToPeers);
+      this.sendSnapshots.push(...effects.sendSnapshots);
+      if (effects.beginsDeferral) this.deferralsBegun += 1;
+      waiting = await this.#write(effects);
+    }
+  }
+
+  /** Lets time pass until something of that kind is said, and gives what is said of it from then on. */
+  async untilSays<Kind extends Message["kind"]>(kind: Kind): Promise<Extract<Message, { kind: Kind }>> {
+    this.toPeers.length = 0;
+    for (let tick = 0; tick < 50; tick += 1) {
+      await this.turn({ kind: "tick" });
+      for (const message of this.toPeers) if (isOf(message, kind)) return message;
+    }
+    throw new Error(`in 50 ticks there was no ${kind}`);
+  }
+
+  /** Wins an election with the vote of n2. */
+  async elect(): Promise<void> {
+    const { term } = await this.untilSays("preVoteRequest");
+    await this.hear({
+      kind: "preVoteResponse",
+      committed: noneCommitted,
+      from: "n2",
+      to: "n1",
+      term,
+      voteGranted: true,
+    });
+    await this.hear({
+      kind: "requestVoteResponse",
+      committed: noneCommitted,
+      from: "n2",
+      to: "n1",
+      term,
+      voteGranted: true,
+    });
+    if (this.core.role !== "leader") throw new Error("n1 was not elected");
+  }
+
+  async #write(effects: RaftActorEffects): Promise<RaftActorInput[]> {
+    const answers: RaftActorInput[] = [];
+    let inputs: LogInput[] = effects.toLog.map((message) => ({ kind: "received", message }));
+    while (inputs.length > 0) {
+      const { replies, write } = turn(this.#log, inputs);
+      for (const message of replies) answers.push({ kind: "fromLog", message });
+      inputs = write === null ? [] : [{ kind: "written", bytes: (await this.#storage.write(write)).bytes }];
+    }
+    return answers;
+  }
+}
+
+function isOf<Kind extends Message["kind"]>(message: Message, kind: Kind): message is Extract<Message, { kind: Kind }> {
+  return message.kind === kind;
+}

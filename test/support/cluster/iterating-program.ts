@@ -1,0 +1,28 @@
+import { actorNames } from "../../../src/actors/runtime/context.ts";
+import { Crew } from "../../../src/actors/runtime/threads.ts";
+import { Keepers } from "../../../src/cluster/host/level-handles.ts";
+import { untilTrue } from "../until.ts";
+
+// Ends four threads that make iterators, in the way that is named, and then closes their database.
+const [way, path = ""] = process.argv.slice(2);
+const keepers = new Keepers();
+await keepers.keep(path);
+const actor = { entry: new URL("./iterating-worker.js", import.meta.url), config: path };
+let iterating = 0;
+const crew = new Crew({
+  actors: { ingress: actor, raft: actor, log: actor, store: actor },
+  handlers: {
+    keep: (realPath) => keepers.keep(realPath),
+    release: (realPath) => keepers.release(realPath),
+    listening: () => void iterating++,
+    log: () => undefined,
+  },
+});
+await crew.started();
+await untilTrue("four threads that iterate", () => iterating === 4);
+if (way === "exit") crew.letProcessEnd();
+else {
+  if (way === "crash") for (const name of actorNames) crew.crash(name);
+  await crew.terminate();
+  await keepers.releaseAll();
+}

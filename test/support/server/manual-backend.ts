@@ -1,0 +1,114 @@
+/**
+ * @module
+ * The node behind an HTTP server, played by the test, and limits that a test reaches.
+ */
+
+import type { IngressRequest, Outcome, ReadinessCheck } from "../../../src/actors/ingress/request.ts";
+import { Settings } from "../../../src/actors/ingress/settings.ts";
+import type { Ticket } from "../../../src/actors/ingress/ticket.ts";
+import { type HttpOptions, httpDefaults } from "../../../src/server/http/exchange/options.ts";
+import type { Backend } from "../../../src/server/service/backend.ts";
+import { MemoryView } from "./memory-view.ts";
+import { presentTls } from "./ways.ts";
+
+/** Keeps what is asked until the test answers it. */
+export class ManualBackend implements Backend {
+  readonly state: MemoryView = new MemoryView();
+  readonly settings: Settings = new Settings();
+  readonly submitted: { readonly requestId: number; readonly ticket: Ticket; readonly request: IngressRequest }[] = [];
+  readonly cancelled: number[] = [];
+  onSubmit: () => void = () => undefined;
+  onCancel: () => void = () => undefined;
+
+  view(): MemoryView {
+    return this.state;
+  }
+  nodeAt(): undefined {
+    return undefined;
+  }
+  revokedNodes(): readonly string[] {
+    return [];
+  }
+  freshAtMs(): number {
+    return 0;
+  }
+  sinceAppliedMs(): number {
+    return 0;
+  }
+
+  nowMs(): number {
+    return 0;
+  }
+  submit(ticket: Ticket, request: IngressRequest, _deadlineMs: number): void {
+    this.submitted.push({ requestId: this.submitted.length + 1, ticket, request });
+    this.onSubmit();
+  }
+  /** Requests are counted from 1. */
+  answer(requestId: number, outcome: Outcome): void {
+    this.submitted[requestId - 1]?.ticket.onOutcome(outcome, null);
+  }
+  cancel(ticket: Ticket): void {
+    this.cancelled.push(this.submitted.findIndex((each) => each.ticket === ticket) + 1);
+    this.onCancel();
+  }
+  credentialsOf(): ReturnType<Backend["credentialsOf"]> {
+    return { mode: "off" };
+  }
+  members(): ReturnType<Backend["members"]> {
+    return [];
+  }
+  loadFromProgram(_group: string, _key: string): ReturnType<Backend["loadFromProgram"]> {
+    return Promise.resolve(null);
+  }
+  isStarted(): boolean {
+    return true;
+  }
+  isFounding(): boolean {
+    return false;
+  }
+  hungActors(): ReturnType<Backend["hungActors"]> {
+    return [];
+  }
+  status(): object {
+    return {};
+  }
+  readiness(): readonly ReadinessCheck[] {
+    return [{ name: "leader", ok: false, detail: "no leader is known" }];
+  }
+  metrics(): Promise<{ contentType: string; text: string }> {
+    return Promise.reject(new Error("not gathered"));
+  }
+  warn(): void {}
+  audit(): void {}
+  fail(): void {}
+}
+
+export const manualOptions: HttpOptions = {
+  ...httpDefaults,
+  get tls() {
+    return presentTls();
+  },
+  clusterId: "c1",
+  allowedHosts: [],
+  corsOrigins: [],
+  tokens: "off",
+  nodeId: "n1",
+  cacheOrigins: [],
+  programCaches: [],
+  localTokenHash: new Uint8Array(32),
+  hasProgram: false,
+  cacheConnectionsMax: 64,
+  keyBytesMax: 4096,
+  valueBytesMax: 1000,
+  bodyBytesMax: 1000,
+  headerBytesMax: 32 * 1024,
+  connectionsMax: 50,
+  refusedConnectionsMax: 5,
+  watchesMax: 40,
+  stateAgeMsMax: 1000,
+  defaultTimeoutMs: 5000,
+  slowRequestMs: 0,
+  headersTimeoutMs: 100,
+  requestTimeoutMs: 150,
+  connectionsCheckingIntervalMs: 30,
+};

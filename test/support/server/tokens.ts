@@ -1,0 +1,30 @@
+/**
+ * @module
+ * Tokens for a played node, made without a request.
+ */
+
+import { createHash } from "node:crypto";
+import { encode } from "../../../src/base/cbor/codec.ts";
+import type { Rights } from "../../../src/kv/permission.ts";
+import { tokenToWire } from "../../../src/kv/token.ts";
+import type { Ask } from "./client.ts";
+import type { FakeNode } from "./fake-node.ts";
+
+export interface TokenRights extends Partial<Pick<Rights, "observe" | "admin">> {
+  readonly read?: readonly string[];
+  readonly write?: readonly string[];
+}
+
+/** The node knows it once it has answered another request. Gives what the token's requests have. */
+export function giveToken(node: FakeNode, name: string, rights: TokenRights, endsAtMs = 0): Ask {
+  const hash = createHash("sha256").update(`secret-${name}`).digest();
+  const [read, write] = [rights.read, rights.write].map((prefixes = []) => prefixes.map((each) => Buffer.from(each)));
+  const { observe = false, admin = false } = rights;
+  const token = { hash, endsAtMs, rights: { read: read ?? [], write: write ?? [], observe, admin } };
+  node.applySetting({ space: "tokens", name: Buffer.from(name), value: encode(tokenToWire(token)), expected: "any" });
+  return { headers: { authorization: `Bearer secret-${name}` } };
+}
+
+export function revokeToken(node: FakeNode, name: string): void {
+  node.applySetting({ space: "tokens", name: Buffer.from(name), value: null, expected: "any" });
+}

@@ -1,0 +1,67 @@
+/**
+ * @module
+ * The same tests of the HTTP server over plain connections and over TLS.
+ */
+
+import { type ClientRequest, type IncomingMessage, type RequestOptions, request as requestPlain } from "node:http";
+import { request as requestSecure } from "node:https";
+import { connect as connectPlain, type Socket } from "node:net";
+import { connect as connectSecure } from "node:tls";
+import { after, before, describe } from "mocha";
+import type { PortTls } from "../../../src/base/tls/mode.ts";
+import { makeAuthority, makeNodeCertificate } from "../certificates.ts";
+
+const authority = makeAuthority();
+const { cert, key } = makeNodeCertificate(authority, "n1");
+const credentials = { cert, key };
+
+interface Way {
+  readonly words: string;
+  readonly tls: PortTls;
+  /** Whether clients speak TLS. */
+  readonly isSecure: boolean;
+}
+
+const plain: Way = { words: "", tls: { mode: "off" }, isSecure: false };
+
+const ways: readonly Way[] = [
+  plain,
+  { words: ", over TLS", tls: { mode: "required", credentials }, isSecure: true },
+  { words: ", beside TLS", tls: { mode: "both", credentials }, isSecure: false },
+];
+
+let present = plain;
+
+/** As `describe`, once for each way of connecting. */
+export function describeEachWay(title: string, define: (way: Way) => void): void {
+  for (const way of ways) {
+    describe(title + way.words, () => {
+      before(() => {
+        present = way;
+      });
+      after(() => {
+        present = plain;
+      });
+      define(way);
+    });
+  }
+}
+
+/** Of servers that are started now. */
+export function presentTls(): PortTls {
+  return present.tls;
+}
+
+/** `carrier` is the TCP connection: the same socket, or what is below TLS. */
+export function connect(port: number): { readonly socket: Socket; readonly carrier: Socket } {
+  const carrier = connectPlain({ port, host: "127.0.0.1" });
+  if (!present.isSecure) return { socket: carrier, carrier };
+  carrier.on("error", () => undefined);
+  return { socket: connectSecure({ socket: carrier, host: "localhost", ca: authority.cert }), carrier };
+}
+
+export function startRequest(options: RequestOptions, onAnswer?: (answer: IncomingMessage) => void): ClientRequest {
+  return present.isSecure
+    ? requestSecure({ ...options, servername: "localhost", ca: authority.cert }, onAnswer)
+    : requestPlain(options, onAnswer);
+}

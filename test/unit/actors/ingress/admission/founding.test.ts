@@ -1,0 +1,58 @@
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import type { LeadershipChanged } from "../../../../../src/actors/protocol/ingress-raft.ts";
+import {
+  answersOf,
+  applied,
+  leadership,
+  linearizable,
+  proposals,
+  raft,
+  Stepper,
+  stale,
+  store,
+} from "../../../../support/server/stepper.ts";
+
+/** This node leads, and these are the members. */
+function ledWith(...ids: readonly string[]): LeadershipChanged {
+  const member = { httpAddr: "", raftAddr: "", incarnation: "", standing: "voter" } as const;
+  const members = Object.fromEntries(ids.map((id) => [id, member]));
+  const led = leadership(1, "n1");
+  return { ...led, configuration: { ...led.configuration, voters: ids, members } };
+}
+
+describe("a node that founds a cluster, and was told of peers", () => {
+  it("takes requests for data once a majority of all is on its side", () => {
+    const stepper = new Stepper({ peersAwaited: 4 });
+    stepper.turn({ kind: "viewOpened", generation: 1 }, raft(ledWith("n1")));
+    expect(proposals(stepper.turn(stepper.put()))).to.deep.equal([]);
+    expect(stepper.turn(stepper.ask(linearizable)).toRaft).to.deep.equal([]);
+    expect(stepper.turn(raft(ledWith("n1", "n2"))).toRaft).to.deep.equal([]);
+    const { toRaft } = stepper.turn(raft(ledWith("n1", "n2", "n3")));
+    expect(toRaft.map(({ kind }) => kind)).to.deep.equal(["propose", "readIndex"]);
+    stepper.turn(raft(ledWith("n1")));
+    expect(proposals(stepper.turn(stepper.put())), "it stays so").to.have.length(1);
+  });
+
+  it("refuses in words what has waited long enough, and forgets what was cancelled", () => {
+    const stepper = new Stepper({ peersAwaited: 2 });
+    stepper.turn({ kind: "viewOpened", generation: 1 }, raft(ledWith("n1")));
+    stepper.turn(stepper.put(1000), stepper.put(1000), stepper.cancel(2));
+    expect(stepper.ingress.pending).to.equal(1);
+    expect(answersOf(stepper.tickAt(999))).to.deep.equal([]);
+    expect(answersOf(stepper.tickAt(1000))).to.deep.equal(["1 NO_LEADER"]);
+    stepper.turn(stepper.put(5000));
+    stepper.turn({ kind: "stop", deadlineMs: 2000 });
+    expect(answersOf(stepper.tickAt(2000))).to.deep.equal(["3 SHUTTING_DOWN"]);
+  });
+
+  it("is held up by nothing if its cluster has stored something, or it needs any state only", () => {
+    const stepper = new Stepper({ peersAwaited: 2 });
+    stepper.turn({ kind: "viewOpened", generation: 1 }, raft(ledWith("n1")));
+    expect(answersOf(stepper.turn(stepper.ask({ ...stale, minRevision: 0 } as typeof stale)))).to.deep.equal([
+      "1 readable",
+    ]);
+    stepper.turn(store(applied(1, 7)));
+    expect(proposals(stepper.turn(stepper.put()))).to.have.length(1);
+  });
+});

@@ -1,0 +1,42 @@
+import { expect } from "chai";
+import { beforeEach, describe, it } from "mocha";
+import type { RaftActorInput } from "../../../../src/actors/raft/input.ts";
+import { SteppedRaft, snapshotAt } from "../../../support/actors/stepped-raft.ts";
+
+function propose(proposalId: number): RaftActorInput {
+  return { kind: "fromIngress", message: { kind: "propose", proposalId, slab: Uint8Array.of(1, 2), ends: [2] } };
+}
+
+describe("the raft actor tells ingress that it has taken proposals", () => {
+  let raft: SteppedRaft;
+
+  beforeEach(async () => {
+    raft = await SteppedRaft.start(snapshotAt(5));
+    await raft.elect();
+    await raft.turn({ kind: "tick" }); // A new leader publishes the health of its members.
+    raft.toIngress.length = 0;
+  });
+
+  it("at the next tick, since their results mostly come sooner and say so as well", async () => {
+    await raft.turn(propose(1));
+    await raft.turn(propose(2));
+    expect(raft.toIngress).to.deep.equal([]);
+    await raft.turn({ kind: "tick" });
+    const { currentTerm: term } = raft.core;
+    expect(raft.toIngress).to.deep.equal([
+      [
+        { kind: "proposalAccepted", proposalId: 1, term },
+        { kind: "proposalAccepted", proposalId: 2, term },
+      ],
+    ]);
+  });
+
+  it("before anything else that it says: of a later term they must have been heard before it begins", async () => {
+    const { currentTerm: term } = raft.core;
+    await raft.turn(propose(1));
+    await raft.hear({ kind: "heartbeatRequest", from: "n3", to: "n1", term: term + 1, readRound: 0, leaderCommit: 0 });
+    const [first, ...others] = raft.toIngress.flat();
+    expect(first).to.deep.equal({ kind: "proposalAccepted", proposalId: 1, term });
+    expect(others.map(({ kind }) => kind)).to.include("leadershipChanged");
+  });
+});

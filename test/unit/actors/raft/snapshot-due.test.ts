@@ -1,0 +1,82 @@
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { SteppedRaft, snapshotAt } from "../../../support/actors/stepped-raft.ts";
+
+/** Whether a log of that size makes raft ask for a snapshot. */
+async function asksAt(raft: SteppedRaft, bytes: number): Promise<boolean> {
+  const before = raft.toStore.length;
+  await raft.turn({ kind: "fromLog", message: { kind: "size", bytes } });
+  return raft.toStore.slice(before).some(({ kind }) => kind === "takeSnapshot");
+}
+
+describe("the next snapshot", () => {
+  it("is due at the bound, and then once the log has grown by half of that over what the last one left", async () => {
+    const raft = await SteppedRaft.start(snapshotAt(5));
+    const entries = [6, 7].map((index) => ({ kind: "noop", term: 1, index, time: 0 }) as const);
+    const request = {
+      kind: "appendEntriesRequest",
+      from: "n2",
+      to: "n1",
+      term: 1,
+      prevLogIndex: 5,
+      prevLogTerm: 1,
+    } as const;
+    await raft.hear({ ...request, entries, leaderCommit: 7 });
+    raft.appliedIndex = 7;
+    const bound = raft.state.config.snapshotLogBytes;
+    const isAsked = (bytes: number): Promise<boolean> => asksAt(raft, bytes);
+    const made = (index: number): Promise<void> =>
+      raft.turn({ kind: "fromStore", message: { kind: "snapshotTaken", snapshot: snapshotAt(index), bytes: 1 } });
+    expect(await isAsked(bound)).to.equal(false);
+    expect(await isAsked(bound + 1)).to.equal(true);
+    expect(await isAsked(2 * bound), "one is under way").to.equal(false);
+    await made(6);
+    // What is kept for followers is above the bound by itself.
+    expect(await isAsked(1.5 * bound)).to.equal(false);
+    expect(await isAsked(2 * bound)).to.equal(false);
+    expect(await isAsked(2 * bound + 1)).to.equal(true);
+    await made(7);
+    // They have become small.
+    expect(await isAsked(0.1 * bound)).to.equal(false);
+    expect(await isAsked(bound)).to.equal(false);
+    expect(await isAsked(bound + 1)).to.equal(true);
+  });
+
+  it("is due when the allowance falls below a log that stands still", async () => {
+    const raft = await SteppedRaft.start(snapshotAt(5));
+    const bound = raft.state.config.snapshotLogBytes;
+    raft.logAllowanceBytes = 3 * bound;
+    expect(await asksAt(raft, 2 * bound)).to.equal(false);
+    raft.logAllowanceBytes = bound;
+    await raft.turn({ kind: "tick" });
+    expect(raft.toStore).to.deep.include({ kind: "takeSnapshot" });
+  });
+
+  it("is due at once if the newest one is unusable, one at a time and only with free space", async () => {
+    const raft = await SteppedRaft.start(snapshotAt(5));
+    const requestsAfter = async (lastIncludedIndex: number): Promise<unknown[]> => {
+      const before = raft.toStore.length;
+      await raft.turn({ kind: "fromStore", message: { kind: "snapshotUnusable", lastIncludedIndex } });
+      return raft.toStore.slice(before);
+    };
+    const replacement = [{ kind: "takeSnapshot", replace: true }];
+    expect(await requestsAfter(4), "an older one").to.deep.equal([]);
+    expect(await requestsAfter(5)).to.deep.equal(replacement);
+    expect(await requestsAfter(5), "one is being made").to.deep.equal([]);
+    await raft.turn({ kind: "fromStore", message: { kind: "snapshotTaken", snapshot: null, bytes: 0 } });
+    await raft.turn({ kind: "fromStore", message: { kind: "roomChanged", room: "none" } });
+    expect(await requestsAfter(5), "the disk is full").to.deep.equal([]);
+    await raft.turn({ kind: "fromStore", message: { kind: "roomChanged", room: "ample" } });
+    expect(await requestsAfter(5)).to.deep.equal(replacement);
+  });
+
+  it("waits until the log exceeds its allowance, unless a bound was asked for", async () => {
+    for (const usesLogAllowance of [true, false]) {
+      const raft = await SteppedRaft.start(snapshotAt(5));
+      Object.assign(raft.state.config, { usesLogAllowance });
+      raft.logAllowanceBytes = 3 * raft.state.config.snapshotLogBytes;
+      expect(await asksAt(raft, raft.logAllowanceBytes)).to.equal(!usesLogAllowance);
+      expect(await asksAt(raft, raft.logAllowanceBytes + 1)).to.equal(usesLogAllowance);
+    }
+  });
+});

@@ -1,0 +1,66 @@
+import { expect } from "chai";
+import { beforeEach, describe, it } from "mocha";
+import type { SteppedCluster } from "../../../support/actors/stepped-cluster.ts";
+import type { SteppedNode } from "../../../support/actors/stepped-node.ts";
+import { answered, put, threeVoters } from "../../../support/actors/three-voters.ts";
+
+describe("disks that fill up", () => {
+  let cluster: SteppedCluster;
+  let nodes: SteppedNode[];
+
+  beforeEach(async () => {
+    ({ cluster, nodes } = await threeVoters());
+  });
+
+  const codes = async (): Promise<unknown[]> => {
+    const found: unknown[] = [];
+    for (const node of nodes) {
+      const outcome = (await answered(cluster, node, put("a", "1"))) as { kind: string; code?: string };
+      found.push(outcome.code ?? outcome.kind);
+    }
+    return found;
+  };
+  const everywhere = (code: string): string[] => nodes.map(() => code);
+
+  it("refuse new data on every node when the leader's is one, and take it again when there is room", async () => {
+    nodes[0]?.haveRoom("scarce");
+    await cluster.settle();
+    expect(await codes()).to.deep.equal(everywhere("STORAGE_FULL"));
+    for (const { space } of nodes) expect(space.short).to.deep.equal([{ id: "n1", room: "scarce" }]);
+    nodes[0]?.haveRoom("ample");
+    await cluster.settle();
+    expect(await codes()).to.deep.equal(everywhere("applied"));
+    for (const { space } of nodes) expect(space.short).to.deep.equal([]);
+  });
+
+  it("refuse nothing when the others are a quorum, and say who is short", async () => {
+    nodes[2]?.haveRoom("none");
+    await cluster.settle();
+    const [first, second] = nodes;
+    if (first === undefined || second === undefined) throw new RangeError("there are three nodes");
+    expect(await answered(cluster, first, put("a", "1"))).to.include({ kind: "applied" });
+    expect(await answered(cluster, second, put("a", "1"))).to.include({ kind: "applied" });
+    for (const { space } of nodes)
+      expect(space).to.deep.include({ refusing: false, short: [{ id: "n3", room: "none" }] });
+  });
+
+  it("refuse new data when those with room are no quorum", async () => {
+    for (const node of nodes.slice(1)) node.haveRoom("scarce");
+    await cluster.settle();
+    expect(await codes()).to.deep.equal(everywhere("STORAGE_FULL"));
+  });
+
+  it("are known to a leader that was elected since, and forgotten with a member that is gone", async () => {
+    for (const node of nodes.slice(1)) node.haveRoom("scarce");
+    await cluster.settle();
+    cluster.setDown("n1", true);
+    await cluster.until("another leader", () => cluster.leader() !== undefined);
+    await cluster.pass(2);
+    expect(cluster.leader()?.space).to.deep.include({ refusing: true });
+    cluster.setDown("n1", false);
+    cluster.setDown("n3", true);
+    for (const node of nodes) node.haveRoom("ample");
+    await cluster.until("an end of it", () => cluster.leader()?.space.short.length === 0);
+    expect(cluster.leader()?.space.refusing).to.equal(false);
+  });
+});

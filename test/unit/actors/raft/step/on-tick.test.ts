@@ -1,0 +1,67 @@
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { ownReadTicks } from "../../../../../src/actors/raft/state.ts";
+import { confirmFreshness } from "../../../../../src/actors/raft/step/on-tick.ts";
+import { levelMax } from "../../../../../src/storage/format/level.ts";
+import { SteppedRaft, snapshotAt } from "../../../../support/actors/stepped-raft.ts";
+import { CoreCluster } from "../../../../support/core-cluster.ts";
+
+const heartbeat = { kind: "heartbeatRequest", from: "n2", to: "n1", term: 1, leaderCommit: 5, readRound: 0 } as const;
+
+/** A follower that has heard its leader and knows how fresh it is; so many ticks ago. */
+async function followerAfter(ticks: number): Promise<SteppedRaft> {
+  const raft = await SteppedRaft.start(snapshotAt(5));
+  await raft.hear(heartbeat);
+  raft.state.freshness.freshAtMs = 1;
+  raft.state.freshness.asked.clear();
+  raft.state.ticksSinceOwnRead = ticks;
+  return raft;
+}
+
+const asksOf = (raft: SteppedRaft): number => raft.core.reads.local.length;
+
+describe("a node that nobody reads from", () => {
+  it("asks how fresh it is with its answer to a heartbeat, and at a tick only if none comes", async () => {
+    const raft = await followerAfter(ownReadTicks);
+    const before = asksOf(raft);
+    confirmFreshness(raft.state, 10_000, false);
+    expect(asksOf(raft)).to.equal(before);
+    confirmFreshness(raft.state, 10_000, true);
+    expect(asksOf(raft)).to.equal(before + 1);
+    const unheard = await followerAfter(2 * ownReadTicks);
+    confirmFreshness(unheard.state, 10_000, false);
+    expect(asksOf(unheard)).to.equal(before + 1);
+  });
+
+  it("asks with its answer also when the heartbeat is heard in the turn of a tick", async () => {
+    const raft = await followerAfter(ownReadTicks - 1);
+    raft.state.freshness.newestAskMs = Number.NEGATIVE_INFINITY;
+    const before = asksOf(raft);
+    const heard = { kind: "fromPeer", message: heartbeat, entries: undefined, incarnation: "", levelMax } as const;
+    await raft.turn(heard, { kind: "tick" });
+    expect(asksOf(raft)).to.equal(before + 1);
+  });
+
+  it("asks no sooner than that, by the clock and not by its ticks", async () => {
+    const raft = await followerAfter(0);
+    const { tickMs } = raft.state.config.options;
+    raft.state.freshness.newestAskMs = 10_000;
+    const before = asksOf(raft);
+    confirmFreshness(raft.state, 10_000 + (ownReadTicks - 1) * tickMs, true);
+    expect(asksOf(raft)).to.equal(before);
+    confirmFreshness(raft.state, 10_000 + ownReadTicks * tickMs - 1, true);
+    expect(asksOf(raft)).to.equal(before + 1);
+  });
+
+  it("confirms a leader's reads by the heartbeats of the tick", () => {
+    const cluster = new CoreCluster(["a", "b", "c"]);
+    cluster.elect("a");
+    cluster.settle();
+    const a = cluster.node("a");
+    a.step({ kind: "readIndex", readId: 7 });
+    a.step({ kind: "tick" });
+    const heartbeats = cluster.turn(a).messages.filter(({ kind }) => kind === "heartbeatRequest");
+    expect(heartbeats.map(({ to }) => to)).to.deep.equal(["b", "c"]);
+    expect(heartbeats.every((message) => message.kind === "heartbeatRequest" && message.readRound > 0)).to.equal(true);
+  });
+});

@@ -1,0 +1,68 @@
+import { MessageChannel } from "node:worker_threads";
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { Edge } from "../../../../src/actors/runtime/channel.ts";
+import { Board, createBoardMemory } from "../../../../src/actors/runtime/shared-counters.ts";
+
+function edgePair(): { board: Board; raft: Edge<unknown, unknown>; log: Edge<unknown, unknown> } {
+  const board = new Board(createBoardMemory());
+  const { port1, port2 } = new MessageChannel();
+  return {
+    board,
+    raft: new Edge(port1, board, { own: "raft", peer: "log" }),
+    log: new Edge(port2, board, { own: "log", peer: "raft" }),
+  };
+}
+
+describe("an edge", () => {
+  it("carries frames of messages in order, bytes included", async () => {
+    const { raft, log } = edgePair();
+    const seen: unknown[] = [];
+    await new Promise<void>((resolve) => {
+      log.onMessages((messages) => {
+        seen.push(...messages);
+        if (seen.length === 3) resolve();
+      });
+      raft.send([{ kind: "one", bytes: Uint8Array.of(1, 2, 3) }, { kind: "two" }]);
+      raft.send([{ kind: "three" }]);
+    });
+    expect(seen).to.deep.equal([{ kind: "one", bytes: Uint8Array.of(1, 2, 3) }, { kind: "two" }, { kind: "three" }]);
+    raft.close();
+  });
+
+  it("carries every byte unchanged and in order, in small frames and in large ones", async () => {
+    const { raft, log } = edgePair();
+    const lengths = [0, 256, 100_000, ...Array.from({ length: 20 }, (_, more) => 2035 + more), 1];
+    const sent = lengths.map((length) => Uint8Array.from({ length }, (_, at) => at + length));
+    const seen: unknown[] = [];
+    await new Promise<void>((resolve) => {
+      log.onMessages((messages) => {
+        if (seen.push(...messages) === sent.length) resolve();
+      });
+      for (const bytes of sent) raft.send([bytes]);
+    });
+    raft.close();
+    expect(seen).to.deep.equal(sent);
+  });
+
+  it("counts the frames that are sent, and those that the other side has taken", async () => {
+    const { board, raft, log } = edgePair();
+    raft.send([1]);
+    raft.send([2]);
+    expect([board.get("raft>log:sent"), board.get("raft>log:received")]).to.deep.equal([2, 0]);
+    await new Promise<void>((resolve) => {
+      log.onMessages(([message]) => {
+        if (message === 2) resolve();
+      });
+    });
+    expect([board.get("raft>log:sent"), board.get("raft>log:received")]).to.deep.equal([2, 2]);
+    raft.close();
+  });
+
+  it("sends no frame for no messages", () => {
+    const { board, raft } = edgePair();
+    raft.send([]);
+    expect(board.get("raft>log:sent")).to.equal(0);
+    raft.close();
+  });
+});

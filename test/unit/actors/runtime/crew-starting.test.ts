@@ -1,0 +1,24 @@
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { Crew } from "../../../../src/actors/runtime/threads.ts";
+import { untilTrue } from "../../../support/until.ts";
+
+describe("a crew that is terminated while it starts", () => {
+  it("lets each thread exit between two tasks", async () => {
+    const exits = new Int32Array(new SharedArrayBuffer(4));
+    const actor = { entry: new URL("./support/starting-worker.js", import.meta.url), config: exits };
+    const begun: string[] = [];
+    const crew = new Crew({
+      actors: { ingress: actor, raft: actor, log: actor, store: actor },
+      handlers: {
+        keep: async () => undefined,
+        release: async () => undefined,
+        listening: (name) => void begun.push(name),
+        log: () => undefined,
+      },
+    });
+    await untilTrue("four threads that start", () => begun.length === 4);
+    await crew.terminate();
+    expect(Atomics.load(exits, 0)).to.equal(4);
+  });
+});

@@ -1,0 +1,28 @@
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { threadFlags } from "../../../../src/actors/runtime/exec-argv.ts";
+
+describe("the flags of a node's threads", () => {
+  it("are those of the process", () => {
+    expect(threadFlags([])).to.equal(undefined);
+    expect(threadFlags(["--max-old-space-size=4096", "--import", "./a.mjs", "-e", "1"])).to.equal(undefined);
+  });
+
+  it("are those that a thread can be given, when the program came as text of a type", () => {
+    const flags = [
+      "--input-type=module",
+      "--max-old-space-size=4096",
+      "--no-warnings",
+      "-r",
+      "./a.cjs",
+      "--import=./b.mjs",
+    ];
+    expect(threadFlags([...flags, "--eval", "1"])).to.deep.equal([
+      "--no-warnings",
+      "-r",
+      "./a.cjs",
+      "--import=./b.mjs",
+    ]);
+    expect(threadFlags(["--input-type", "module", "-e", "1"])).to.deep.equal([]);
+  });
+});

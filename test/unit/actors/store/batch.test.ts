@@ -1,0 +1,186 @@
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { encode } from "../../../../src/base/cbor/codec.ts";
+import type { Operation } from "../../../../src/kv/command.ts";
+import { resultFromWire } from "../../../../src/kv/result.ts";
+import { tokenToWire } from "../../../../src/kv/token.ts";
+import type { Entry } from "../../../../src/raft/types.ts";
+import { encodeCommand } from "../../../../src/storage/format/command.ts";
+import { applyMessage, bytes, command, metadata, origin, put, putAll, Stepped } from "./support.ts";
+
+const all: Operation = { kind: "deleteRange", range: { from: new Uint8Array(0), to: null } };
+
+describe("commands that need rows in order", () => {
+  it("wait for them, in their place among the others, and see what those before them did", async () => {
+    const store = new Stepped();
+    store.raft(applyMessage([putAll(1, 20)]));
+    await store.settle();
+    store.raft(
+      applyMessage([put(2, "before", "1"), command(all, 3), put(4, "after", "1"), command(all, 5), command(all, 6)]),
+    );
+    const told = await store.settle();
+    const results = told.flatMap((message) =>
+      message.kind === "batchApplied" ? message.results.map(([, , result]) => resultFromWire(result)) : [],
+    );
+    expect(results.slice(1)).to.deep.equal([
+      { kind: "deleted", deleted: 21 },
+      { kind: "put", modRevision: 4 },
+      { kind: "deleted", deleted: 1 },
+      { kind: "deleted", deleted: 0 },
+    ]);
+    expect(store.state.meta).to.include({ appliedIndex: 6, revision: 5 });
+  });
+
+  it("let nothing be written while their rows are read", async () => {
+    const store = new Stepped();
+    const { tasks, write } = store.raft(applyMessage([command(all, 1)]));
+    expect(tasks.map(({ kind }) => kind)).to.deep.equal(["readRows"]);
+    expect(write).to.equal(null);
+    expect(store.raft(applyMessage([put(2, "a", "1")])).write).to.equal(null);
+    await store.settle();
+    expect(store.state.meta.appliedIndex).to.equal(2);
+  });
+
+  it("hold up the installation of a snapshot until their rows are read, and are overtaken by it", async () => {
+    const store = new Stepped();
+    const asked = store.raft(applyMessage([command(all, 1)]));
+    const task = asked.tasks[0];
+    if (task?.kind !== "readRows") throw new Error("rows are wanted");
+    const snapshot = metadata(9);
+    expect(store.raft({ kind: "installSnapshot", snapshot }).tasks).to.deep.equal([]);
+    const pieces = task.wanted.map((wanted) => ({ wanted, rows: [], complete: true }));
+    expect(store.step({ kind: "rowsRead", pieces }).tasks).to.deep.equal([{ kind: "build", snapshot }]);
+    expect(store.effects.write).to.equal(null);
+  });
+
+  it("have the rows of leases that end together read together", async () => {
+    const store = new Stepped();
+    const grant: Operation = { kind: "leaseGrant", ttlMs: 1000 };
+    const leased: Operation = {
+      kind: "put",
+      key: bytes("a"),
+      value: bytes("1"),
+      leaseId: 128,
+      condition: { kind: "none" },
+    };
+    store.raft(applyMessage([command(grant, 1), command(grant, 2), command(leased, 3)]));
+    await store.settle();
+    const revoke = (leaseId: number, index: number) => command({ kind: "leaseRevoke", leaseId }, index);
+    const { tasks } = store.raft(applyMessage([revoke(128, 4), revoke(256, 5), revoke(128, 6)]));
+    expect(tasks.map((task) => task.kind === "readRows" && task.wanted.length)).to.deep.equal([2]);
+    await store.settle();
+    expect(store.state.meta).to.include({ appliedIndex: 6, leases: 0, revision: 2 });
+  });
+});
+
+describe("commands of tokens", () => {
+  const grant: Operation = { kind: "leaseGrant", ttlMs: 1000 };
+
+  function leased(leaseId: number, key: string): Operation {
+    return { kind: "put", key: bytes(key), value: bytes("1"), leaseId, condition: { kind: "none" } };
+  }
+
+  function keepAlive(leaseId: number, index: number): Entry {
+    const operation: Operation = { kind: "leaseKeepAlive", leaseIds: [leaseId] };
+    const sent = encodeCommand({ origin, sequence: index, principal: { token: bytes("t"), index: 1 }, operation });
+    return { kind: "command", index, term: 1, time: index, command: sent };
+  }
+
+  /** With a token that may write what begins with `a`, and what `operations` do after it. */
+  async function prepared(...operations: Operation[]): Promise<Stepped> {
+    const store = new Stepped();
+    const rights = { read: [], write: [bytes("a")], observe: false, admin: false };
+    const value = encode(tokenToWire({ hash: new Uint8Array(32), endsAtMs: 0, rights }));
+    const token: Operation = { kind: "setting", space: "tokens", name: bytes("t"), value, expected: "any" };
+    store.raft(applyMessage([token, ...operations].map((operation, at) => command(operation, at + 1))));
+    await store.settle();
+    return store;
+  }
+
+  it("have what they ask of their leases read together", async () => {
+    const store = await prepared(grant, grant, leased(256, "a1"), leased(384, "b1"));
+    const { tasks } = store.raft(applyMessage([keepAlive(256, 6), keepAlive(384, 7), keepAlive(256, 8)]));
+    // Before and behind what the token may write, of both leases.
+    expect(tasks.map((task) => task.kind === "readRows" && task.wanted.length)).to.deep.equal([4]);
+    const told = await store.settle();
+    const kinds = told.flatMap((message) =>
+      message.kind === "batchApplied" ? message.results.map(([, , result]) => resultFromWire(result).kind) : [],
+    );
+    expect(kinds).to.deep.equal(["leasesKept", "forbidden", "leasesKept"]);
+  });
+
+  it("read none of a lease's keys that the token may write, however many there are", async () => {
+    const keys = Array.from({ length: 20 }, (_, at) => leased(256, `a${at}`));
+    const store = await prepared(grant, ...keys);
+    const read = store.storage.read.bind(store.storage);
+    let rows = 0;
+    store.storage.read = async (scan) => {
+      const found = await read(scan);
+      rows += found.length;
+      return found;
+    };
+    store.raft(applyMessage([keepAlive(256, 23)]));
+    await store.settle();
+    expect([store.state.meta.appliedIndex, rows]).to.deep.equal([23, 0]);
+  });
+});
+
+describe("a large command", () => {
+  const many = 5000;
+
+  it("is executed over many turns, in which others are served, and written and shown as one batch", async () => {
+    const store = new Stepped();
+    const begun = store.raft(applyMessage([putAll(1, many)]));
+    expect(begun).to.deep.include({ tasks: [{ kind: "rest" }], working: true, write: null });
+    const message = {
+      kind: "readSnapshotChunk",
+      to: "n2",
+      lastIncludedIndex: 1,
+      lastIncludedTerm: 1,
+      offset: 0,
+      bytesMax: 1,
+    } as const;
+    expect(store.raft(message)).to.deep.include({ tasks: [{ kind: "readChunk", message }], write: null });
+    store.step({ kind: "rested" });
+    expect(store.effects).to.deep.include({ tasks: [{ kind: "rest" }], write: null, applied: null });
+    const made = store.make();
+    expect(made.write?.meta).to.include({ appliedIndex: 1, revision: 1 });
+    expect(made.applied).to.equal(null);
+    expect((await store.finishWrite()).applied).to.include({ appliedIndex: 1, revision: 1 });
+  });
+
+  it("deletes each key of a range in one revision, however often it waits for rows", async () => {
+    const store = new Stepped();
+    store.raft(applyMessage([putAll(1, many), command(all, 2), put(3, "a", "1"), command(all, 4)]));
+    const told = await store.settle();
+    const results = told.flatMap((message) =>
+      message.kind === "batchApplied" ? message.results.map(([, , result]) => resultFromWire(result)) : [],
+    );
+    expect(results.filter(({ kind }) => kind === "deleted")).to.deep.equal([
+      { kind: "deleted", deleted: many },
+      { kind: "deleted", deleted: 1 },
+    ]);
+    expect(store.state.meta).to.include({ revision: 4, stateHash: 0 });
+  });
+
+  it("is given up for a snapshot that has it", () => {
+    const store = new Stepped();
+    store.raft(applyMessage([putAll(1, many)]));
+    const snapshot = metadata(9);
+    expect(store.raft({ kind: "installSnapshot", snapshot }).tasks).to.deep.equal([]);
+    expect(store.step({ kind: "rested" })).to.deep.include({ tasks: [{ kind: "build", snapshot }], write: null });
+  });
+
+  it("lets history go that was planned to go meanwhile, with the next batch", async () => {
+    const store = new Stepped();
+    store.raft(applyMessage([put(1, "a", "1"), put(2, "a", "2")]));
+    await store.finishWrite();
+    store.raft(applyMessage([command({ kind: "compact", revision: 2 }, 3)]));
+    expect((await store.finishWrite()).tasks.map(({ kind }) => kind)).to.deep.equal(["readHistory"]);
+    store.raft(applyMessage([putAll(4, many)]));
+    await store.readHistory();
+    store.step({ kind: "rested" });
+    expect(store.make().write?.meta).to.include({ appliedIndex: 4, historyFrom: 0 });
+    expect((await store.finishWrite()).write?.meta).to.include({ appliedIndex: 4, historyFrom: 2 });
+  });
+});

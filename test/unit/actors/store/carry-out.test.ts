@@ -1,0 +1,87 @@
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { Board, createBoardMemory } from "../../../../src/actors/runtime/shared-counters.ts";
+import { carryOut } from "../../../../src/actors/store/carry-out.ts";
+import type { StoreEffects } from "../../../../src/actors/store/input.ts";
+import { redoBytesMax } from "../../../../src/storage/state/redo-file.ts";
+import { applyMessage, command, origin, put, Stepped } from "./support.ts";
+
+/** What is done, in order, each with what the board shows then: pending batch / applied index. */
+function carriedOut(board: Board, effects: StoreEffects): string[] {
+  const done: string[] = [];
+  const note = (what: string): void =>
+    void done.push(`${what} ${board.get("pendingBatch")}/${board.get("appliedIndex")}`);
+  carryOut(effects, {
+    board,
+    nowMs: () => 0,
+    saveRedo: ({ number, afterIndex }) => note(`save ${number} after ${afterIndex}`),
+    write: () => note("write"),
+    toRaft: () => undefined,
+    toIngress: (messages) => {
+      for (const message of messages) if (message.kind === "batchApplied") note(`tell ${message.appliedIndex}`);
+    },
+    begin: () => undefined,
+  });
+  return done;
+}
+
+function started() {
+  const board = new Board(createBoardMemory());
+  board.set("stateAwaited", 1);
+  return { board, store: new Stepped(1e9, redoBytesMax) };
+}
+
+describe("a batch of the store", () => {
+  it("that a client waits for is saved, shown, told and then written", async () => {
+    const { board, store } = started();
+    const begun = store.raft(applyMessage([put(1, "a", "1")]));
+    expect(carriedOut(board, begun)).to.deep.equal(["save 1 after 0 0/0", "tell 1 1/1", "write 1/1"]);
+    expect(carriedOut(board, await store.finishWrite())).to.deep.equal([]);
+    expect(board.get("pendingBatch")).to.equal(0);
+  });
+
+  it("takes the place of the pending one only once that is written, and the board has said so", async () => {
+    const { board, store } = started();
+    carriedOut(board, store.raft(applyMessage([put(1, "a", "1")])));
+    expect(carriedOut(board, store.raft(applyMessage([put(2, "a", "2")])))).to.deep.equal([]);
+    const next = await store.finishWrite();
+    expect(carriedOut(board, next)).to.deep.equal(["save 2 after 1 0/1", "tell 2 2/2", "write 2/2"]);
+  });
+
+  for (const [what, entry] of [
+    ["that no client of this node waits for", put(1, "a", "1", { origin: origin + 1 })],
+    ["that is large", put(1, "a", "x".repeat(redoBytesMax))],
+  ] as const) {
+    it(`${what} is told once it is written`, async () => {
+      const { board, store } = started();
+      expect(carriedOut(board, store.raft(applyMessage([entry])))).to.deep.equal(["write 0/0"]);
+      expect(carriedOut(board, await store.finishWrite())).to.deep.equal(["tell 1 0/1"]);
+    });
+  }
+
+  it("that drops history is told once it is written", async () => {
+    const { board, store } = started();
+    store.raft(applyMessage([put(1, "a", "1")]));
+    await store.finishWrite();
+    store.raft(applyMessage([command({ kind: "compact", revision: 1 }, 2)]));
+    await store.finishWrite();
+    const chunks = store.storage.rows(Uint8Array.of(0x68), Uint8Array.of(0x69));
+    const both = store.step(
+      { kind: "historyRead", chunks },
+      { kind: "raft", message: applyMessage([put(3, "b", "1")]) },
+    );
+    expect(both.write?.meta).to.include({ appliedIndex: 3, historyFrom: 1 });
+    expect(carriedOut(board, both)).to.deep.equal(["write 0/0"]);
+  });
+
+  it("is never told behind a later one", async () => {
+    const { board, store } = started();
+    const foreign = { origin: origin + 1 };
+    store.raft(applyMessage([put(1, "a", "1", foreign)]));
+    await store.finishWrite();
+    store.raft(applyMessage([put(2, "a", "2", foreign)]));
+    store.raft(applyMessage([put(3, "a", "3")]));
+    const next = await store.finishWrite();
+    expect(carriedOut(board, next)).to.deep.equal(["save 3 after 2 0/0", "tell 3 3/3", "write 3/3"]);
+  });
+});

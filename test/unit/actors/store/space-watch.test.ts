@@ -1,0 +1,115 @@
+import { expect } from "chai";
+import { afterEach, describe, it } from "mocha";
+import { Board, createBoardMemory } from "../../../../src/actors/runtime/shared-counters.ts";
+import { SpaceWatch } from "../../../../src/actors/store/space-watch.ts";
+import type { Room } from "../../../../src/raft/log/room.ts";
+
+const mebibyte = 1024 * 1024;
+const totalBytes = 1000 * mebibyte;
+
+describe("the watch on disk space", () => {
+  const free = new Map<string, number | null>();
+  const board = new Board(createBoardMemory());
+  const rooms: Room[] = [];
+  const lines: string[] = [];
+  let stateBytes = 0;
+  let watch: SpaceWatch | undefined;
+
+  async function start(): Promise<SpaceWatch> {
+    const context = {
+      board,
+      supervisor: { log: (level: string, message: string) => void lines.push(`${level} ${message}`) },
+      fail: (cause: unknown) => {
+        throw cause;
+      },
+    };
+    const made = new SpaceWatch([...free.keys()], context, async (path) => {
+      const availableBytes = free.get(path) ?? null;
+      return availableBytes === null ? null : { availableBytes, totalBytes };
+    });
+    watch = made;
+    made.start({ sizeOf: async () => ({ stateBytes, snapshotBytes: 0 }), onRoom: (room) => rooms.push(room) });
+    await made.look();
+    return made;
+  }
+
+  afterEach(async () => {
+    await watch?.close();
+    for (const list of [rooms, lines]) list.length = 0;
+    free.clear();
+    stateBytes = 0;
+    board.set("historyBytes", 0);
+    board.set("logBytes", 0);
+  });
+
+  it("counts the fullest disk, and tells each change once", async () => {
+    free.set("log", 900 * mebibyte).set("state", 500 * mebibyte);
+    const made = await start();
+    expect(rooms).to.deep.equal([]);
+    expect(board.get("diskAvailableBytes")).to.equal(500 * mebibyte);
+    expect(board.get("diskReserveBytes")).to.equal(64 * mebibyte);
+    for (const left of [50, 50, 10, 300]) {
+      free.set("log", left * mebibyte);
+      await made.look();
+    }
+    expect(rooms).to.deep.equal(["scarce", "none", "ample"]);
+    expect(lines.map((line) => line.split(" ")[0])).to.deep.equal(["warn", "error", "info"]);
+  });
+
+  it("allows a log as large as the history, but only a third of the space beyond the reserve", async () => {
+    board.set("historyBytes", 200 * mebibyte);
+    free.set("data", 900 * mebibyte);
+    const made = await start();
+    const allowed = [board.get("logAllowanceBytes") / mebibyte];
+    for (const left of [364, 64, 10]) {
+      free.set("data", left * mebibyte);
+      await made.look();
+      allowed.push(board.get("logAllowanceBytes") / mebibyte);
+    }
+    expect(allowed).to.deep.equal([200, 100, 0, 0]);
+  });
+
+  it("keeps more free while a long log waits for its snapshot", async () => {
+    board.set("historyBytes", 200 * mebibyte);
+    board.set("logBytes", 100 * mebibyte);
+    free.set("data", 900 * mebibyte);
+    await start();
+    expect(board.get("diskReserveBytes")).to.equal((64 + 3 * 36) * mebibyte);
+  });
+
+  it("measures the state anew when something was written", async () => {
+    free.set("data", 300 * mebibyte);
+    const made = await start();
+    stateBytes = 100 * mebibyte;
+    await made.look();
+    expect(rooms).to.deep.equal([]);
+    made.onWritten(1);
+    await made.look();
+    expect(rooms).to.deep.equal(["scarce"]);
+  });
+
+  it("measures it at each look while space is short: merging files makes it smaller without a write", async () => {
+    free.set("data", 300 * mebibyte);
+    stateBytes = 100 * mebibyte;
+    const made = await start();
+    expect(rooms).to.deep.equal(["scarce"]);
+    stateBytes = 0;
+    await made.look();
+    expect(rooms).to.deep.equal(["scarce", "ample"]);
+  });
+
+  it("lets everything pass where the file system says nothing", async () => {
+    free.set("data", null);
+    const made = await start();
+    expect(await made.hasRoom()).to.equal(true);
+    expect(rooms).to.deep.equal([]);
+  });
+
+  it("says that there is no room only after it has looked again", async () => {
+    free.set("data", 1);
+    const made = await start();
+    const answer = made.hasRoom();
+    free.set("data", 900 * mebibyte);
+    expect(await answer).to.equal(true);
+  });
+});

@@ -1,0 +1,54 @@
+import { mkdtempSync, rmSync, utimesSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { Board, createBoardMemory } from "../../../../src/actors/runtime/shared-counters.ts";
+import { showCompacting, showWriting } from "../../../../src/actors/store/write-signs.ts";
+import { fakeClocks } from "../../../support/fake-clock.ts";
+
+describe("the signs that a large batch is being written", () => {
+  const fakeClock = fakeClocks();
+
+  it("are as many as its size allows, so that a hung disk is noticed", () => {
+    const clock = fakeClock();
+    const board = new Board(createBoardMemory());
+    showWriting(board, 50_000);
+    for (const signs of [1, 2, 3, 3]) {
+      clock.tick(1_000);
+      expect(board.get("applySteps")).to.equal(signs);
+    }
+    expect(clock.countTimers()).to.equal(0);
+  });
+
+  it("also come while a compaction changes the directory, and only then", () => {
+    const clock = fakeClock();
+    const board = new Board(createBoardMemory());
+    const directory = mkdtempSync(join(tmpdir(), "balsa-signs-"));
+    const stop = showCompacting(board, directory);
+    clock.tick(5_000);
+    expect(board.get("applySteps")).to.equal(0);
+    for (const changes of [1, 2]) {
+      utimesSync(directory, changes, changes);
+      clock.tick(5_000);
+      expect(board.get("applySteps")).to.equal(changes);
+    }
+    rmSync(directory, { recursive: true });
+    clock.tick(5_000);
+    expect(board.get("applySteps")).to.equal(2);
+    stop();
+    expect(clock.countTimers()).to.equal(0);
+  });
+
+  it("end with the write, and a small one has none", () => {
+    const clock = fakeClock();
+    const board = new Board(createBoardMemory());
+    const stop = showWriting(board, 1e9);
+    clock.tick(1_000);
+    stop();
+    showWriting(board, 100);
+    clock.tick(60_000);
+    expect(board.get("applySteps")).to.equal(1);
+    expect(clock.countTimers()).to.equal(0);
+  });
+});

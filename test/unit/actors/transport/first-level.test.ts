@@ -1,0 +1,127 @@
+/**
+ * @module
+ * At the first level all that other nodes read is written as commit 2e3d62e writes it.
+ */
+
+import { createHash } from "node:crypto";
+import { crc32 } from "node:zlib";
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { encodeFrame } from "../../../../src/actors/transport/wire/frame.ts";
+import { encodeHello } from "../../../../src/actors/transport/wire/handshake.ts";
+import { peerMessageToWire } from "../../../../src/actors/transport/wire/message-parser.ts";
+import { encode } from "../../../../src/base/cbor/codec.ts";
+import { configurationRow } from "../../../../src/kv/machine/machine.ts";
+import { changed } from "../../../../src/raft/members/configuration.ts";
+import type { Message } from "../../../../src/raft/message.ts";
+import { type Configuration, emptyConfiguration, type SnapshotMetadata } from "../../../../src/raft/types.ts";
+import { packEntry } from "../../../../src/storage/format/entries.ts";
+import { firstLink, sealRecord } from "../../../../src/storage/log/record.ts";
+import { encodeHead } from "../../../../src/storage/snapshot/format.ts";
+import { member, sampleEntries, sampleMessages, sampleServices } from "./sample.ts";
+
+const ofFifthLevel = ["membersRequest", "membersResponse", "applyReport"];
+
+/** Three voters and a learner, of which one has left and one has moved, as the core makes it of the changes. */
+function configurationAfterChanges(): Configuration {
+  let configuration = emptyConfiguration;
+  for (const step of [
+    ...[1, 2, 3, 4].map((at) => ({ kind: "addVoter", nodeId: `n${at}`, member: member(at) }) as const),
+    { kind: "addLearner", nodeId: "n5", member: member(5, "learner") },
+    { kind: "remove", nodeId: "n1" },
+    { kind: "update", nodeId: "n2", member: member(22) },
+  ] as const) {
+    configuration = changed(configuration, { steps: [step], transition: "auto" });
+  }
+  return configuration;
+}
+
+const configuration = configurationAfterChanges();
+const start = { index: 7, term: 3, time: 0 };
+const snapshot: SnapshotMetadata = { lastIncludedIndex: 7, lastIncludedTerm: 3, lastIncludedTime: 0, configuration };
+const meta = {
+  appliedIndex: 7,
+  appliedTerm: 3,
+  time: 2 ** 40,
+  revision: 5,
+  stateHash: 2 ** 47,
+  batch: 4,
+  historyBytes: 100,
+  historyFrom: 1,
+  compactedRevision: 2,
+  termStartTime: 9,
+  leases: 1,
+  sessionsFrom: 1,
+  sessionsEnd: 3,
+  sessionBytes: 200,
+};
+const hello = {
+  clusterId: "c1",
+  from: "n2",
+  to: "n1",
+  incarnation: "i2",
+  purpose: "messages",
+  raftAddr: "127.0.0.1:9092",
+  voteHoldMs: 1000,
+  levelMax: 1,
+  level: 1,
+} as const;
+
+/** What is written, and the SHA-256 of what 2e3d62e writes there. */
+const formats: readonly (readonly [what: string, written: Uint8Array, sha256: string])[] = [
+  [
+    "records of the log",
+    sealRecord(firstLink(start), sampleEntries.map(packEntry)),
+    "9b37a2a587710064b0fb2e84555b5d3509d3c6a86a2acf55ab3f5e6b081b229e",
+  ],
+  [
+    "the configuration in the state",
+    configurationRow(encode(configuration), crc32).value ?? new Uint8Array(0),
+    "08c6f96aa1133ab88e4dc1eb531e79103dc90a93bd3f0a0969cc618a6e0d9add",
+  ],
+  [
+    "the head of a snapshot",
+    encodeHead({ metadata: snapshot, meta }),
+    "10775c4aa6d2aa92eb493ed8469fe2062390649a2a10d892efbeb63fa7bb77ee",
+  ],
+  [
+    "messages to peers",
+    encodeFrame([
+      ...ofFirstLevel(sampleMessages("n1", "n2")).map((message) =>
+        peerMessageToWire({ kind: "core", message, entries: undefined }),
+      ),
+      ...sampleServices
+        .filter(({ kind }) => !ofFifthLevel.includes(kind))
+        .map((message) => peerMessageToWire({ kind: "service", message })),
+    ]),
+    "cca3ab4956f0b110a6258914ffd5fe1d0ef523cbf2aac5ae5820b5858a99c290",
+  ],
+  [
+    "the offer of a snapshot",
+    encodeFrame([offer(snapshot)]),
+    "23578a3df8d9356666f417138b68957a426e7f706e490bf42f90dce5a1a5fa69",
+  ],
+  [
+    "the hello to an older node",
+    encodeHello(hello, 2),
+    "06a89e207891eb4b9636c8e2cbb8e253b51670c8e6aae5553e4f5d2d7c8d776f",
+  ],
+];
+
+/** From level 2 on, nodes speak of each other's disks, too. */
+function ofFirstLevel(messages: readonly Message[]): readonly Message[] {
+  return messages.filter(({ kind }) => !kind.startsWith("witness"));
+}
+
+function offer(offered: SnapshotMetadata): unknown {
+  const message = { kind: "installSnapshotRequest", from: "n1", to: "n2", term: 4, snapshot: offered } as const;
+  return peerMessageToWire({ kind: "core", message, entries: undefined });
+}
+
+describe("a cluster at the first level", () => {
+  for (const [what, written, sha256] of formats) {
+    it(`writes ${what} as 2e3d62e does`, () => {
+      expect(createHash("sha256").update(written).digest("hex")).to.equal(sha256);
+    });
+  }
+});

@@ -1,0 +1,277 @@
+import { type AddressInfo, createServer, type Server } from "node:net";
+import { expect } from "chai";
+import { afterEach, describe, it } from "mocha";
+import { encodeFrame, FrameReader } from "../../../../src/actors/transport/wire/frame.ts";
+import {
+  encodeHello,
+  encodeHelloAnswer,
+  type HelloAnswer,
+  type HelloRefusal,
+  parseHello,
+  parseHelloAnswer,
+} from "../../../../src/actors/transport/wire/handshake.ts";
+import { peerMessageToWire } from "../../../../src/actors/transport/wire/message-parser.ts";
+import { decodeUntrusted } from "../../../../src/base/cbor/codec.ts";
+import { defaultCodecLimits } from "../../../../src/base/cbor/well-formed.ts";
+import { closeNodes, heartbeat, startNode, type TestNodeOptions } from "./harness.ts";
+import { acceptedPeer, closeRawPeers, goodHello, RawPeer } from "./raw-peer.ts";
+import { ways } from "./ways.ts";
+
+const servers: Server[] = [];
+
+/** n1, as a node of a release that speaks version 2 alone; `hellos` are those that it has got. */
+async function olderNode() {
+  const hellos: (readonly unknown[])[] = [];
+  const server = createServer((socket) => {
+    const reader = new FrameReader(4096);
+    socket.on("error", () => undefined);
+    socket.on("data", (chunk: Buffer) => {
+      const [frame] = reader.push(chunk);
+      if (frame === undefined) return;
+      const fields = decodeUntrusted(frame, defaultCodecLimits) as readonly unknown[];
+      hellos.push(fields);
+      if (fields[1] === 2) socket.write(encodeFrame(["balsa-peer", 2, true, "n1", "inc-n1"]));
+      else socket.end(encodeFrame(["balsa-peer", 2, false, "wrongProtocol", "its version is 3, here it is 2"]));
+    });
+  });
+  servers.push(server);
+  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+  const { port } = server.address() as AddressInfo;
+  return { hellos, address: { host: "127.0.0.1", port } };
+}
+
+const dialler: TestNodeOptions = {};
+const refused: readonly (readonly [
+  name: string,
+  listener: TestNodeOptions & { readonly id?: string },
+  dialer: TestNodeOptions & { readonly id?: string },
+  code: HelloRefusal,
+  words: string,
+])[] = [
+  ["of another cluster", { clusterId: "c9" }, dialler, "wrongCluster", "n2 belongs to cluster c1, n1 to c9"],
+  ["meant for another node", { id: "n3" }, dialler, "wrongNode", "n2 wants n1, but this address is that of n3"],
+  ["under the listener's own id", { id: "n2" }, dialler, "ownId", "n2 is this node's own id"],
+  [
+    "from another data directory than the membership knows",
+    { expectedIncarnation: () => "inc-old" },
+    dialler,
+    "wrongIncarnation",
+    "the data directory of n2 is inc-n2, the cluster knows inc-old",
+  ],
+  [
+    "with another word on leases",
+    { voteHoldMs: 1000 },
+    dialler,
+    "otherLease",
+    "n2 has no lease reads, n1 has lease reads of 1000 ms: start all nodes with the same --lease-reads",
+  ],
+  [
+    "from a node that cannot read what the cluster writes",
+    { levelMax: 2, clusterLevel: () => 2 },
+    dialler,
+    "wrongProtocol",
+    "n2 reads formats up to level 1, and the cluster writes those of level 2: start n2 with a release that reads them",
+  ],
+  [
+    "by a node that cannot read what the dialer's cluster writes",
+    dialler,
+    { levelMax: 2, clusterLevel: () => 2 },
+    "wrongProtocol",
+    "n1 reads formats up to level 1, and the cluster writes those of level 2: start n1 with a release that reads them",
+  ],
+  [
+    "beyond the connections that are taken",
+    { limits: { connectionsMax: 0 } },
+    dialler,
+    "tooManyConnections",
+    "this node takes 0 connections",
+  ],
+];
+for (const way of ways) {
+  describe(`the hello, ${way.words}`, () => {
+    way.use();
+    afterEach(closeNodes);
+
+    for (const [name, listener, dialer, code, words] of refused) {
+      // There, its certificate has shown before who answers.
+      if (way.words === "over TLS" && listener.id !== undefined) continue;
+      it(`is refused ${name}, with one line on both sides`, async () => {
+        const accepting = await startNode(listener.id ?? "n1", listener);
+        const dialing = await startNode(dialer.id ?? "n2", dialer);
+        dialing.links.setPeers(new Map([["n1", accepting.address]]));
+        expect(await dialing.refused()).to.have.property("code", code);
+        expect(await accepting.line(words)).to.include(`is refused (${code})`);
+        expect(await dialing.line(words)).to.include(`peer n1 at 127.0.0.1:${accepting.port}`);
+      });
+    }
+  });
+}
+
+describe("the hello", () => {
+  afterEach(async () => {
+    for (const server of servers.splice(0)) server.close();
+    closeRawPeers();
+    await closeNodes();
+  });
+
+  it("is said again to a node of an older release, as that speaks", async () => {
+    const dialing = await startNode("n2", { levelMax: 5 });
+    const { hellos, address } = await olderNode();
+    dialing.links.setPeers(new Map([["n1", address]]));
+    await dialing.line("connected to peer n1");
+    expect(hellos.map(([, version]) => version)).to.deep.equal([3, 2]);
+    const raftAddr = `127.0.0.1:${dialing.port}`;
+    expect(hellos[1]).to.deep.equal(["balsa-peer", 2, "c1", "n2", "n1", "inc-n2", "messages", raftAddr, 0]);
+  });
+
+  it("is not said again to a node of an older release that cannot read what the cluster writes", async () => {
+    const dialing = await startNode("n2", { levelMax: 5, clusterLevel: () => 2 });
+    const { hellos, address } = await olderNode();
+    dialing.links.setPeers(new Map([["n1", address]]));
+    expect((await dialing.refused()).detail).to.include("start n1 with a release that reads them");
+    expect(hellos.map(([, version]) => version)).to.deep.equal([3]);
+  });
+
+  it("from a node of an older release is answered as that speaks", async () => {
+    const accepting = await startNode("n1", { levelMax: 5 });
+    const peer = new RawPeer(accepting.address);
+    peer.socket.write(encodeHello(goodHello, 2));
+    const answer = decodeUntrusted((await peer.frame()) ?? new Uint8Array(0), defaultCodecLimits);
+    expect(answer).to.deep.equal(["balsa-peer", 2, true, "n1", "inc-n1"]);
+    peer.socket.write(encodeFrame([peerMessageToWire(heartbeat(goodHello.from, "n1", 1))]));
+    await accepting.messages(1);
+    expect(accepting.events.at(-1)).to.include({ kind: "messages", levelMax: 1 });
+  });
+
+  it("says what its node reads, which stands beside all that it says", async () => {
+    const [one, other] = [await startNode("n1", { levelMax: 5 }), await startNode("n2", { levelMax: 4 })];
+    other.connectTo(one);
+    other.links.sendMessages("n1", [heartbeat("n2", "n1", 1)]);
+    await one.messages(1);
+    expect(one.events.at(-1)).to.include({ kind: "messages", from: "n2", levelMax: 4 });
+  });
+
+  it("is not repeated in the log with every attempt", async () => {
+    const accepting = await startNode("n1", { clusterId: "c9" });
+    const dialing = await startNode("n2", { limits: { backoffMinMs: 1, backoffMaxMs: 1 } });
+    dialing.connectTo(accepting);
+    for (let since = 0, attempts = 0; attempts < 5; attempts += 1) {
+      await dialing.next("unreachable", "n1", since);
+      since = dialing.events.length;
+    }
+    for (const node of [accepting, dialing]) {
+      const lines = node.events.filter((event) => event.kind === "log" && event.message.includes("wrongCluster"));
+      expect(lines.length).to.equal(1);
+    }
+  });
+
+  it("is taken from a peer whose data directory is not known yet", async () => {
+    const accepting = await startNode("n1", { expectedIncarnation: () => "" });
+    await acceptedPeer(accepting.address);
+  });
+
+  it("is taken from another data directory while no leader is heard, unless the known one is connected", async () => {
+    let hearsLeader = false;
+    const options = { expectedIncarnation: () => "inc-old", hearsLeader: () => hearsLeader };
+    const accepting = await startNode("n1", options);
+    const successor = await startNode("n2");
+    successor.connectTo(accepting);
+    await successor.line("connected to peer n1");
+    const another = await startNode("n2", { incarnation: "inc-third" });
+    another.connectTo(accepting);
+    expect(await another.refused(), "one stands").to.have.property("code", "wrongIncarnation");
+    hearsLeader = true;
+    const late = await startNode("n3");
+    late.connectTo(accepting);
+    expect(await late.refused(), "the membership is of now").to.have.property("code", "wrongIncarnation");
+  });
+
+  it("from another data directory holds until a leader is heard, and then the member's own is dialled", async () => {
+    const limits = { backoffMinMs: 1, backoffMaxMs: 5 };
+    let hearsLeader = false;
+    const options = { expectedIncarnation: () => "inc-new", hearsLeader: () => hearsLeader };
+    const n1 = await startNode("n1", { limits, ...options });
+    const gone = await startNode("n2");
+    n1.connectTo(gone);
+    await gone.links.close();
+    const old = await startNode("n2", { limits, incarnation: "inc-old" });
+    old.connectTo(n1);
+    await n1.line(`connected to peer n2 at 127.0.0.1:${old.port}`);
+    const next = await startNode("n2", { limits, incarnation: "inc-new" }, gone.port);
+    hearsLeader = true;
+    expect(await n1.line("the connection from peer n2 is closed")).to.include("the cluster knows inc-new");
+    // The new one has nothing in its log, so it dials nobody: it has to be found.
+    await next.line("peer n1 has connected");
+  });
+
+  it("lets the dialer refuse a listener with another data directory than the membership knows", async () => {
+    const accepting = await startNode("n1");
+    const dialing = await startNode("n2", { expectedIncarnation: () => "inc-old" });
+    dialing.connectTo(accepting);
+    const refused = await dialing.refused();
+    expect(refused).to.have.property("code", "wrongIncarnation");
+    expect(JSON.stringify(refused)).to.include("balsa member replace");
+  });
+
+  it("of another version or protocol is answered with both versions, or that it is none", async () => {
+    const node = await startNode("n1");
+    const cases: readonly (readonly [unknown[], string])[] = [
+      [["balsa-peer", 4, "what", "comes", "then"], "its version of the peer protocol is 4, here it is 3"],
+      [["etcd", 1], "it does not speak Balsa's peer protocol"],
+      [["balsa-peer", 2, "c1"], "it begins wrongly"],
+    ];
+    for (const [fields, words] of cases) {
+      const peer = new RawPeer(node.address);
+      peer.socket.write(encodeFrame(fields));
+      const answer = parseHelloAnswer((await peer.frame()) ?? new Uint8Array(0));
+      expect(answer).to.include({ accepted: false, code: "wrongProtocol" });
+      expect(answer.accepted ? "" : answer.detail).to.include(words);
+      await peer.closed();
+    }
+  });
+
+  it("is not awaited from an HTTP client, whose first bytes are a length above the cap", async () => {
+    const node = await startNode("n1");
+    const peer = new RawPeer(node.address);
+    peer.socket.write("GET / HTTP/1.1\r\nHost: x\r\n\r\n");
+    await peer.closed();
+    expect(await node.line("wrongProtocol")).to.include("a frame of 1195725856 bytes, where 4096 are allowed");
+  });
+
+  it("may not be followed by anything before it is answered", async () => {
+    const node = await startNode("n1");
+    const peer = new RawPeer(node.address);
+    peer.socket.write(Buffer.concat([encodeHello(goodHello), encodeFrame([])]));
+    await peer.closed();
+    expect(await node.line("went on before its hello was answered")).to.include("peer n2");
+  });
+
+  it("is awaited for a limited time", async () => {
+    const node = await startNode("n1", { limits: { helloTimeoutMs: 20 } });
+    await new RawPeer(node.address).closed();
+    expect(await node.line("said no hello within 20 ms")).to.include("127.0.0.1");
+  });
+
+  it("makes room for the newest stranger when there are too many", async () => {
+    const node = await startNode("n1", { limits: { strangersMax: 2 } });
+    const mute = [new RawPeer(node.address)];
+    await new Promise((resolve) => mute[0]?.socket.once("connect", resolve));
+    mute.push(new RawPeer(node.address));
+    await acceptedPeer(node.address);
+    await acceptedPeer(node.address, { from: "n3" });
+    const peers = await Promise.all([acceptedPeer(node.address, { from: "n4" }), mute[0]?.closed()]);
+    expect(peers[0].socket.destroyed).to.equal(false);
+  });
+
+  it("and its answer come back as they were", () => {
+    const answers: readonly HelloAnswer[] = [
+      { accepted: true, nodeId: "n1", incarnation: "i", levelMax: 4 },
+      { accepted: false, version: 3, code: "notMember", detail: "removed" },
+    ];
+    for (const answer of answers) {
+      expect(parseHelloAnswer(encodeHelloAnswer(answer).subarray(4))).to.deep.equal(answer);
+    }
+    expect(parseHelloAnswer(new Uint8Array([0xff]))).to.include({ accepted: false, code: "wrongProtocol" });
+    expect(parseHello(new Uint8Array([0x80]))).to.include({ code: "wrongProtocol" });
+  });
+});

@@ -1,0 +1,96 @@
+/**
+ * @module
+ * A peer that says whatever a test wants, byte by byte.
+ */
+
+import { once } from "node:events";
+import type { Socket } from "node:net";
+import { FrameReader } from "../../../../src/actors/transport/wire/frame.ts";
+import {
+  encodeHello,
+  type Hello,
+  type HelloAnswer,
+  parseHelloAnswer,
+} from "../../../../src/actors/transport/wire/handshake.ts";
+import type { Address } from "../../../../src/base/address/address.ts";
+import { socketOf } from "./ways.ts";
+
+const open: Socket[] = [];
+
+export class RawPeer {
+  readonly socket: Socket;
+  readonly #raw: Socket;
+  readonly #frames: Uint8Array[] = [];
+  #closed = false;
+  #wake: () => void = () => undefined;
+
+  /** Over TLS, it has the certificate of `id`. */
+  constructor(address: Address, id = "n2") {
+    const { socket, raw } = socketOf(id, address);
+    this.socket = socket;
+    this.#raw = raw;
+    open.push(this.socket);
+    const reader = new FrameReader(2 ** 24);
+    this.socket.on("error", () => undefined);
+    this.socket.on("data", (chunk) => {
+      this.#frames.push(...reader.push(chunk));
+      this.#wake();
+    });
+    this.socket.on("close", () => {
+      this.#closed = true;
+      this.#wake();
+    });
+  }
+
+  /** The next frame, or undefined once the other side has closed. */
+  async frame(): Promise<Uint8Array | undefined> {
+    for (;;) {
+      const frame = this.#frames.shift();
+      if (frame !== undefined || this.#closed) return frame;
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+    }
+  }
+
+  async hello(hello: Hello): Promise<HelloAnswer> {
+    this.socket.write(encodeHello(hello));
+    const frame = await this.frame();
+    if (frame === undefined) throw new Error("closed without an answer");
+    return parseHelloAnswer(frame);
+  }
+
+  /** As a process that dies with something unread. */
+  reset(): void {
+    this.#raw.resetAndDestroy();
+  }
+
+  async closed(): Promise<void> {
+    if (!this.#closed) await once(this.socket, "close");
+  }
+}
+
+/** A connection on which `hello` was accepted. */
+export async function acceptedPeer(address: Address, hello: Partial<Hello> = {}): Promise<RawPeer> {
+  const peer = new RawPeer(address, hello.from);
+  const answer = await peer.hello({ ...goodHello, ...hello });
+  if (!answer.accepted) throw new Error(`refused: ${answer.detail}`);
+  return peer;
+}
+
+/** From n2 to n1 of cluster c1; it cannot be dialled back. */
+export const goodHello: Hello = {
+  clusterId: "c1",
+  from: "n2",
+  to: "n1",
+  incarnation: "inc-n2",
+  purpose: "messages",
+  raftAddr: "",
+  voteHoldMs: 0,
+  levelMax: 1,
+  level: 1,
+};
+
+export function closeRawPeers(): void {
+  for (const socket of open.splice(0)) socket.destroy();
+}

@@ -1,0 +1,38 @@
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { serviceFromWire, serviceToWire } from "../../../../src/actors/transport/wire/service-message.ts";
+import type { SpaceNotice } from "../../../../src/actors/transport/wire/space-notice.ts";
+import { CodecError } from "../../../../src/base/cbor/codec-error.ts";
+
+const notice: SpaceNotice = {
+  kind: "spaceNotice",
+  refusing: true,
+  short: [
+    { id: "n1", room: "scarce" },
+    { id: "n3", room: "none" },
+  ],
+};
+
+describe("a notice of disk space", () => {
+  it("is to nodes of 2e3d62e an answer to an inspection that they never asked for", () => {
+    expect(serviceToWire(notice)).to.deep.equal([
+      33,
+      0,
+      [
+        ["n1", 1, false],
+        ["n3", 2, false],
+      ],
+    ]);
+  });
+
+  it("arrives as it was", () => {
+    const end: SpaceNotice = { kind: "spaceNotice", refusing: false, short: [] };
+    for (const sent of [notice, { ...notice, refusing: false }, end]) {
+      expect(serviceFromWire(serviceToWire(sent) as unknown[])).to.deep.equal(sent);
+    }
+  });
+
+  it("is refused when it names a room that nobody knows", () => {
+    expect(() => serviceFromWire([33, 0, [["n1", 3, true]]])).to.throw(CodecError);
+  });
+});

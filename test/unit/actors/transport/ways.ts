@@ -1,0 +1,76 @@
+/**
+ * @module
+ * The same tests over plain connections and over TLS, with certificates made once.
+ */
+
+import { connect, createServer, type Server, type Socket } from "node:net";
+import { connect as connectTls, createServer as createTlsServer } from "node:tls";
+import { after, before } from "mocha";
+import type { Address } from "../../../../src/base/address/address.ts";
+import { createAuthority, issueNode, type KeyPair } from "../../../../src/base/tls/authority.ts";
+import type { Credentials } from "../../../../src/base/tls/credentials.ts";
+import type { PortTls } from "../../../../src/base/tls/mode.ts";
+
+const ids = ["n1", "n2", "n3", "n9"] as const;
+
+/** Null: connections are plain. */
+let present: ReadonlyMap<string, Credentials> | null = null;
+let made: Promise<ReadonlyMap<string, Credentials>> | undefined;
+
+interface Way {
+  readonly words: string;
+  /** For the tests of the `describe` in which it is called. */
+  use(): void;
+}
+
+/** The same tests run over each. */
+export const ways: readonly Way[] = [
+  { words: "without TLS", use: () => undefined },
+  {
+    words: "over TLS",
+    use: () => {
+      before(async () => {
+        made ??= makeCredentials();
+        present = await made;
+      });
+      after(() => {
+        present = null;
+      });
+    },
+  },
+];
+
+export function credentialsBy(authority: KeyPair, { certificate, key }: KeyPair): Credentials {
+  return { cert: certificate, key, ca: authority.certificate };
+}
+
+/** What the node `id` is started with now. */
+export function tlsOf(id: string): PortTls {
+  return present === null ? { mode: "off" } : { mode: "required", credentials: credentialsOf(id) };
+}
+
+/** A server in the place of the node `id`. */
+export function serverOf(id: string, onConnection: (socket: Socket) => void): Server {
+  return present === null ? createServer(onConnection) : createTlsServer(credentialsOf(id), onConnection);
+}
+
+/** A connection that speaks for the node `id`; `raw` is what carries it. */
+export function socketOf(id: string, { host, port }: Address): { readonly socket: Socket; readonly raw: Socket } {
+  const raw = connect(port, host).on("error", () => undefined);
+  if (present === null) return { socket: raw, raw };
+  return { socket: connectTls({ ...credentialsOf(id), socket: raw, checkServerIdentity: () => undefined }), raw };
+}
+
+function credentialsOf(id: string): Credentials {
+  const credentials = present?.get(id);
+  if (credentials === undefined) throw new RangeError(`no certificate is made for ${id}`);
+  return credentials;
+}
+
+async function makeCredentials(): Promise<ReadonlyMap<string, Credentials>> {
+  const authority = await createAuthority();
+  const issued = ids.map(async (id) => {
+    return [id, credentialsBy(authority, await issueNode(authority, { id, hosts: ["127.0.0.1"] }))] as const;
+  });
+  return new Map(await Promise.all(issued));
+}

@@ -1,0 +1,53 @@
+/**
+ * @module
+ * Who owns a key, and how few keys move when members come and go.
+ */
+
+import { expect } from "chai";
+import fc from "fast-check";
+import { describe, it } from "mocha";
+import { ownerOf } from "../../../../src/base/cache/owners.ts";
+
+const memberIds = fc.uniqueArray(fc.stringMatching(/^[a-z0-9.-]{1,12}$/), { minLength: 2, maxLength: 9 });
+const keys = fc.array(fc.string({ minLength: 1, maxLength: 40 }), { minLength: 1, maxLength: 50 });
+
+const membersOf = (ids: readonly string[]): { readonly id: string }[] => ids.map((id) => ({ id }));
+
+describe("the owner of a key", () => {
+  it("is nobody among nobody", () => {
+    expect(ownerOf("k", [])).to.equal(undefined);
+  });
+
+  it("does not depend on the order of the members", () => {
+    fc.assert(
+      fc.property(memberIds, keys, (ids, asked) => {
+        const reversed = membersOf(ids.toReversed());
+        for (const key of asked) expect(ownerOf(key, membersOf(ids))?.id).to.equal(ownerOf(key, reversed)?.id);
+      }),
+    );
+  });
+
+  it("changes only for the keys of a member that goes, and for those that one that comes takes", () => {
+    fc.assert(
+      fc.property(memberIds, keys, (ids, asked) => {
+        const [gone = "", ...rest] = ids;
+        for (const key of asked) {
+          const before = ownerOf(key, membersOf(ids))?.id;
+          const after = ownerOf(key, membersOf(rest))?.id;
+          if (before === gone) expect(rest).to.include(after);
+          else expect(after).to.equal(before);
+        }
+      }),
+    );
+  });
+
+  it("is each of three members for a third of the keys", () => {
+    const counts = new Map<string, number>();
+    for (let at = 0; at < 30_000; at++) {
+      const { id } = ownerOf(`user/${at}`, membersOf(["n1", "n2", "n3"])) ?? { id: "nobody" };
+      counts.set(id, (counts.get(id) ?? 0) + 1);
+    }
+    expect([...counts.keys()].sort()).to.deep.equal(["n1", "n2", "n3"]);
+    for (const [id, count] of counts) expect(count, id).to.be.within(9_500, 10_500);
+  });
+});

@@ -1,0 +1,189 @@
+/**
+ * @module
+ * The cache that fills itself, on a clock of the test.
+ */
+
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { type CacheBounds, type Load, type Loaded, ReadThrough } from "../../../../src/base/cache/read-through.ts";
+import type { BalsaError } from "../../../../src/base/errors/balsa-error.ts";
+
+const bounds: CacheBounds = { bytesMax: 100, ttlMs: 1_000, staleMs: 0, missingMs: 50 };
+
+class Scene {
+  nowMs = 0;
+  loads = 0;
+  readonly tally = { evictions: 0, deduplicatedLoads: 0 };
+  readonly cache: ReadThrough<string>;
+
+  constructor(changes: Partial<CacheBounds> = {}) {
+    this.cache = new ReadThrough<string>({ ...bounds, ...changes }, { tally: this.tally, nowMs: () => this.nowMs });
+  }
+
+  source(value: string | null, keepMs?: number): Load<string> {
+    return () => {
+      this.loads++;
+      const loaded: Loaded<string> = { value, bytes: value?.length ?? 0 };
+      return Promise.resolve(keepMs === undefined ? loaded : { ...loaded, keepMs });
+    };
+  }
+
+  get counts(): object {
+    const { bytes, entries } = this.cache;
+    return { bytes, entries, ...this.tally };
+  }
+
+  async get(key: string, load: Load<string>): Promise<string | null> {
+    const kept = this.cache.peek(key);
+    if (kept !== undefined && this.cache.isDue(key, kept)) this.cache.renew(key, load);
+    return (kept ?? (await this.cache.load(key, load))).value;
+  }
+}
+
+/** A load that the test ends. */
+class HeldLoad {
+  end: (value: string) => void = () => undefined;
+  fail: (cause: Error) => void = () => undefined;
+  readonly load: Load<string>;
+
+  constructor() {
+    const result = new Promise<Loaded<string>>((resolve, reject) => {
+      this.end = (value) => resolve({ value, bytes: value.length });
+      this.fail = reject;
+    });
+    this.load = () => result;
+  }
+}
+
+async function rejection(promise: Promise<unknown>): Promise<Error> {
+  return await promise.then(
+    () => expect.fail("it did not reject"),
+    (cause: Error) => cause,
+  );
+}
+
+describe("a cache that fills itself", () => {
+  it("loads a key once while it is fresh", async () => {
+    const scene = new Scene();
+    expect(await scene.get("a", scene.source("1"))).to.equal("1");
+    scene.nowMs = 999;
+    expect(await scene.get("a", scene.source("2"))).to.equal("1");
+    scene.nowMs = 1_000;
+    expect(await scene.get("a", scene.source("2"))).to.equal("2");
+    expect(scene.loads).to.equal(2);
+  });
+
+  it("counts keys and values, and lets the least recently used go first", async () => {
+    const scene = new Scene();
+    for (const key of ["a", "b"]) await scene.get(key, scene.source("x".repeat(49)));
+    expect(scene.cache.bytes).to.equal(100);
+    await scene.get("a", scene.source("never"));
+    await scene.get("c", scene.source("y"));
+    expect(scene.counts).to.deep.equal({ bytes: 52, entries: 2, evictions: 1, deduplicatedLoads: 0 });
+    expect(scene.cache.peek("b")).to.equal(undefined);
+  });
+
+  it("gives a value above its bound, does not keep it, and lets nothing go for it", async () => {
+    const scene = new Scene();
+    await scene.get("a", scene.source("1"));
+    expect(await scene.get("b", scene.source("x".repeat(100)))).to.have.length(100);
+    expect(scene.counts).to.include({ bytes: 2, entries: 1, evictions: 0 });
+  });
+
+  it("bounds the number of entries too, since each costs more than its bytes", async () => {
+    const scene = new Scene({ bytesMax: 10_000 });
+    for (let at = 0; at < 1_500; at++) await scene.get(String(at), scene.source(""));
+    expect(scene.counts).to.include({ entries: 1_024, evictions: 476 });
+  });
+
+  it("remembers for a short time that a key is not there", async () => {
+    const scene = new Scene();
+    expect(await scene.get("a", scene.source(null))).to.equal(null);
+    scene.nowMs = 49;
+    expect(await scene.get("a", scene.source("1"))).to.equal(null);
+    scene.nowMs = 50;
+    expect(await scene.get("a", scene.source("1"))).to.equal("1");
+  });
+
+  it("keeps what is another's no longer than that one says", async () => {
+    const scene = new Scene({ staleMs: 1_000 });
+    await scene.get("a", scene.source("1", 10));
+    scene.nowMs = 10;
+    expect(await scene.get("a", scene.source("2", 0))).to.equal("2");
+    expect(await scene.get("a", scene.source("3"))).to.equal("3");
+  });
+
+  it("gives a value past its time while it is loaded anew, where it may", async () => {
+    const scene = new Scene({ staleMs: 500 });
+    await scene.get("a", scene.source("1"));
+    scene.nowMs = 1_100;
+    const anew = new HeldLoad();
+    expect(await scene.get("a", anew.load)).to.equal("1");
+    expect(await scene.get("a", scene.source("never"))).to.equal("1");
+    const joined = scene.cache.load("a", scene.source("never"));
+    anew.end("2");
+    await joined;
+    expect(await scene.get("a", scene.source("never"))).to.equal("2");
+    expect(scene.loads).to.equal(1);
+  });
+
+  it("loads anew, and waits for it, when the value may not be given any more", async () => {
+    const scene = new Scene({ staleMs: 500 });
+    await scene.get("a", scene.source("1"));
+    scene.nowMs = 1_500;
+    expect(await scene.get("a", scene.source("2"))).to.equal("2");
+  });
+});
+
+describe("a load that many wait for", () => {
+  it("is one, and is counted for those who wait", async () => {
+    const scene = new Scene();
+    const source = new HeldLoad();
+    const waiting = Array.from({ length: 1_000 }, () => scene.get("a", source.load));
+    source.end("1");
+    expect(new Set(await Promise.all(waiting))).to.deep.equal(new Set(["1"]));
+    expect(scene.tally.deduplicatedLoads).to.equal(999);
+  });
+
+  it("fails for all of them, and the next caller loads again", async () => {
+    const scene = new Scene();
+    const source = new HeldLoad();
+    const waiting = [scene.get("a", source.load), scene.get("a", source.load)].map(rejection);
+    source.fail(new Error("no source"));
+    for (const cause of await Promise.all(waiting)) expect(cause.message).to.equal("no source");
+    expect(await scene.get("a", scene.source("1"))).to.equal("1");
+  });
+
+  it("goes on for the others when one has no more time", async () => {
+    const scene = new Scene();
+    const source = new HeldLoad();
+    const patient = scene.cache.load("a", source.load);
+    const hurried = (await rejection(scene.cache.load("a", source.load, 1))) as BalsaError;
+    expect(hurried.code).to.equal("TIMEOUT");
+    source.end("1");
+    expect((await patient).value).to.equal("1");
+  });
+
+  it("is not kept when the key was forgotten meanwhile, and who comes later does not join it", async () => {
+    const scene = new Scene();
+    const [before, after] = [new HeldLoad(), new HeldLoad()];
+    const early = scene.get("a", before.load);
+    scene.cache.forget("a");
+    const late = scene.get("a", after.load);
+    after.end("new");
+    expect(await late).to.equal("new");
+    before.end("old");
+    expect(await early).to.equal("old");
+    expect(await scene.get("a", scene.source("never"))).to.equal("new");
+  });
+
+  it("is not kept when everything was forgotten meanwhile", async () => {
+    const scene = new Scene();
+    const source = new HeldLoad();
+    const early = scene.get("a", source.load);
+    scene.cache.forgetAll();
+    source.end("old");
+    expect(await early).to.equal("old");
+    expect(scene.cache.peek("a")).to.equal(undefined);
+  });
+});

@@ -1,0 +1,22 @@
+import { runInNewContext } from "node:vm";
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { isError, messageOf } from "../../../../src/base/errors/caught.ts";
+
+describe("what was caught", () => {
+  it("is an error whatever realm it is from", () => {
+    const foreign: unknown = runInNewContext('new TypeError("elsewhere")');
+    expect(foreign).to.not.be.instanceOf(Error);
+    for (const error of [foreign, new RangeError("here"), AbortSignal.abort().reason]) {
+      expect(isError(error), String(error)).to.equal(true);
+    }
+    expect(messageOf(foreign)).to.equal("elsewhere");
+  });
+
+  it("is no error when it is anything else, and says itself", () => {
+    for (const value of ["text", null, undefined, 5]) {
+      expect(isError(value), String(value)).to.equal(false);
+      expect(messageOf(value)).to.equal(String(value));
+    }
+  });
+});

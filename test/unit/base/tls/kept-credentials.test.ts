@@ -1,0 +1,153 @@
+import { mkdir, mkdtemp, rename, rm, symlink, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import type { Credentials } from "../../../../src/base/tls/credentials.ts";
+import { KeptCredentials } from "../../../../src/base/tls/kept-credentials.ts";
+import { peerFaultOf } from "../../../../src/base/tls/peer-fault.ts";
+import {
+  type MadeCertificate,
+  makeAuthority,
+  makeCertificate,
+  makeNodeCertificate,
+} from "../../../support/certificates.ts";
+
+const secondMs = 1_000;
+const dayMs = 86_400_000;
+
+describe("credentials whose files are replaced", () => {
+  const authority = makeAuthority();
+  const first = makeNodeCertificate(authority, "n1");
+  const second = makeNodeCertificate(authority, "n1", 60);
+  let directory: string;
+  let cert: string;
+  let key: string;
+  let said: string[];
+
+  beforeEach(async () => {
+    directory = await mkdtemp(join(tmpdir(), "balsa-kept-"));
+    [cert, key] = [join(directory, "node.pem"), join(directory, "node.key")];
+    said = [];
+  });
+
+  afterEach(async () => {
+    await rm(directory, { recursive: true, force: true });
+  });
+
+  async function save(path: string, content: string): Promise<void> {
+    await writeFile(`${path}.new`, content, { mode: 0o600 });
+    await rename(`${path}.new`, path);
+  }
+
+  async function keep(node: MadeCertificate): Promise<KeptCredentials> {
+    await save(cert, node.cert);
+    await save(key, node.key);
+    return await KeptCredentials.read({ cert, key }, (level, message) => void said.push(`${level} ${message}`));
+  }
+
+  it("are taken up once both are there, without a word in between", async () => {
+    const kept = await keep(first);
+    const nowMs = Date.now();
+    expect(await kept.look(nowMs)).equal(false);
+    await save(key, second.key);
+    expect(await kept.look(nowMs)).equal(false);
+    expect([kept.newest.key, said]).deep.equal([first.key, []]);
+    await save(cert, second.cert);
+    expect(await kept.look(nowMs + secondMs)).equal(true);
+    expect(kept.newest).deep.equal({ cert: second.cert, key: second.key });
+    const day = new Date(second.certificate.validTo).toISOString().slice(0, 10);
+    expect(said).deep.equal([`info ${cert}: taken up anew; this certificate ends on ${day}`]);
+    expect(await kept.look(nowMs + secondMs)).equal(false);
+  });
+
+  it("are taken up when a link is switched, as Kubernetes does", async () => {
+    for (const [name, node] of [
+      ["1", first],
+      ["2", second],
+    ] as const) {
+      await mkdir(join(directory, name));
+      await save(join(directory, name, "tls.crt"), node.cert);
+      await save(join(directory, name, "tls.key"), node.key);
+    }
+    const link = join(directory, "..data");
+    await symlink("1", link);
+    [cert, key] = [join(directory, "tls.crt"), join(directory, "tls.key")];
+    await symlink("..data/tls.crt", cert);
+    await symlink("..data/tls.key", key);
+    const kept = await KeptCredentials.read({ cert, key }, () => undefined);
+    await symlink("2", `${link}_tmp`);
+    await rename(`${link}_tmp`, link);
+    expect(await kept.look(Date.now())).equal(true);
+    expect(kept.newest.cert).equal(second.cert);
+  });
+
+  it("stay as they were while the new ones are broken, which is said once, and again when they are in order", async () => {
+    const kept = await keep(first);
+    const nowMs = Date.now();
+    await save(cert, "-----BEGIN CERT");
+    for (const afterMs of [0, 10 * secondMs]) expect(await kept.look(nowMs + afterMs)).equal(false);
+    expect(said).deep.equal([]);
+    for (const afterMs of [20 * secondMs, 30 * secondMs]) expect(await kept.look(nowMs + afterMs)).equal(false);
+    expect(said).have.length(1);
+    expect(said[0]).match(/^error replaced files cannot be used, .* stays: .*node\.pem: it holds neither PEM/);
+    expect(kept.newest.cert).equal(first.cert);
+    await rm(cert);
+    await kept.look(nowMs + 40 * secondMs);
+    expect(said[1]).contain("node.pem: there is no such file");
+    await save(cert, first.cert);
+    expect(await kept.look(nowMs + 50 * secondMs)).equal(false);
+    expect(said[2]).contain("in order again");
+  });
+
+  it("are not exchanged for a certificate that has ended", async () => {
+    const kept = await keep(first);
+    const ended = makeCertificate({ name: "n1", issuer: authority, fromDays: -9, toDays: -2 });
+    await save(cert, ended.cert);
+    await save(key, ended.key);
+    expect(await kept.look(Date.now())).equal(false);
+    await kept.look(Date.now() + 20 * secondMs);
+    expect(said.join()).contain("this certificate ended on");
+    expect(kept.newest.cert).equal(first.cert);
+  });
+
+  it("are not exchanged for what the other nodes would refuse, until these accept it", async () => {
+    const other = makeAuthority("new authority");
+    const ca = join(directory, "ca.pem");
+    await save(ca, authority.cert);
+    await save(cert, first.cert);
+    await save(key, first.key);
+    const judge = (shown: Credentials): string | undefined => peerFaultOf("n1", shown);
+    const kept = await KeptCredentials.read({ cert, key, ca }, (_, message) => void said.push(message), judge);
+    const nowMs = Date.now();
+    for (const [node, why] of [
+      [makeNodeCertificate(authority, "n2"), "has for other nodes is that of n2"],
+      [makeNodeCertificate(other, "n1"), "of an authority that n1 itself does not accept"],
+    ] as const) {
+      await save(cert, node.cert);
+      await save(key, node.key);
+      expect(await kept.look(nowMs)).equal(false);
+      await kept.look(nowMs + 20 * secondMs);
+      expect(said.at(-1))
+        .match(/^replaced files cannot be used, .* stays: /)
+        .contain(why);
+      expect(kept.newest.cert).equal(first.cert);
+    }
+    await save(ca, authority.cert + other.cert);
+    expect(await kept.look(nowMs + 30 * secondMs)).equal(true);
+  });
+
+  it("tell their end in time, ever more often, and once that they have ended", async () => {
+    const kept = await keep(makeCertificate({ name: "n1", issuer: authority, fromDays: 0, toDays: 90 }));
+    const nowMs = Date.now();
+    const daysWithWords: number[] = [];
+    for (let day = 0; day <= 100; day++) {
+      const before = said.length;
+      await kept.look(nowMs + day * dayMs + secondMs);
+      if (said.length > before) daysWithWords.push(day);
+    }
+    expect(daysWithWords).deep.equal([72, 81, 86, 88, 89, 90]);
+    expect(said[0]).match(/^warn .*node\.pem: this certificate ends on \d{4}-\d\d-\d\d, in 17 days; renew it$/);
+    expect(said.at(-1)).match(/^error .*node\.pem: this certificate ended on /);
+  });
+});

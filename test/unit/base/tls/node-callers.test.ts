@@ -1,0 +1,100 @@
+import { once } from "node:events";
+import type { AddressInfo, Socket } from "node:net";
+import { connect, createServer, type TLSSocket } from "node:tls";
+import { expect } from "chai";
+import { afterEach, describe, it } from "mocha";
+import { NodeCallers } from "../../../../src/base/tls/node-callers.ts";
+import {
+  type MadeCertificate,
+  makeAuthority,
+  makeCertificate,
+  makeNodeCertificate,
+} from "../../../support/certificates.ts";
+
+const nodes = makeAuthority("nodes");
+const clients = makeAuthority("clients");
+const n1 = makeNodeCertificate(nodes, "n1");
+
+describe("who calls", () => {
+  const open: { destroy?(): unknown; close?(): unknown }[] = [];
+  afterEach(() => {
+    for (const one of open.splice(0)) {
+      one.destroy?.();
+      one.close?.();
+    }
+  });
+
+  /** The accepted end of a connection whose client shows that certificate, and those behind it. */
+  async function connectionOf(shown: readonly MadeCertificate[]): Promise<Socket> {
+    const { cert, key } = n1;
+    const ca = [nodes.cert, clients.cert];
+    const server = createServer({ cert, key, ca, requestCert: true, rejectUnauthorized: false }).listen(0, "127.0.0.1");
+    await once(server, "listening");
+    const accepted = once(server, "secureConnection") as Promise<[TLSSocket]>;
+    const [own] = shown;
+    const client = connect({
+      port: (server.address() as AddressInfo).port,
+      host: "127.0.0.1",
+      ca: nodes.cert,
+      ...(own === undefined ? {} : { cert: shown.map((one) => one.cert).join(""), key: own.key }),
+    });
+    const [socket] = await accepted;
+    open.push(client, socket, server);
+    return socket;
+  }
+
+  it("is a node that shows a certificate of the nodes' authority, also through another", async () => {
+    const callers = new NodeCallers(nodes.cert);
+    expect(callers.idOf(await connectionOf([n1]))).to.equal("n1");
+    const between = makeCertificate({ name: "between", issuer: nodes, isAuthority: true });
+    expect(callers.idOf(await connectionOf([makeNodeCertificate(between, "n2"), between]))).to.equal("n2");
+  });
+
+  it("is nobody without a certificate, with a client's, or with one that only the clients' authority has signed", async () => {
+    const callers = new NodeCallers(nodes.cert);
+    expect(callers.idOf(await connectionOf([]))).to.equal(undefined);
+    expect(callers.idOf(await connectionOf([makeCertificate({ name: "n1", issuer: nodes })]))).to.equal(undefined);
+    expect(callers.idOf(await connectionOf([makeNodeCertificate(clients, "n1")]))).to.equal(undefined);
+    const namesake = makeAuthority("nodes");
+    expect(callers.idOf(await connectionOf([makeNodeCertificate(namesake, "n1")]))).to.equal(undefined);
+  });
+
+  it("is nobody without a certificate when it resumes a session, which Node.js 20 counts as authorized", async () => {
+    const { cert, key } = n1;
+    const server = createServer({ cert, key, ca: nodes.cert, requestCert: true, rejectUnauthorized: false });
+    open.push(server.listen(0, "127.0.0.1"));
+    await once(server, "listening");
+    const to = { port: (server.address() as AddressInfo).port, host: "127.0.0.1", ca: nodes.cert };
+    const first = connect(to);
+    open.push(first.resume());
+    const [session] = (await once(first, "session")) as [Buffer];
+    const accepted = once(server, "secureConnection") as Promise<[TLSSocket]>;
+    open.push(connect({ ...to, session }));
+    const [socket] = await accepted;
+    open.push(socket);
+    expect(socket.isSessionReused()).to.equal(true);
+    if (process.versions.node.startsWith("20.")) expect(socket.authorized).to.equal(true);
+    expect(new NodeCallers(nodes.cert).idOf(socket)).to.equal(undefined);
+  });
+
+  it("is nobody any more once its connection is closed", async () => {
+    const socket = await connectionOf([n1]);
+    socket.destroy();
+    expect(new NodeCallers(nodes.cert).idOf(socket)).to.equal(undefined);
+  });
+
+  it("is a member by the host that its certificate names", async () => {
+    const socket = await connectionOf([makeCertificate({ name: "x", issuer: nodes, hosts: ["n2.example"] })]);
+    expect(new NodeCallers(nodes.cert).idOf(socket, [["n2", "n2.example"]])).to.equal("n2");
+    expect(new NodeCallers(nodes.cert).idOf(socket)).to.equal(undefined);
+  });
+
+  it("is judged anew when the nodes' authority is replaced", async () => {
+    const callers = new NodeCallers(nodes.cert);
+    const socket = await connectionOf([n1]);
+    expect(callers.idOf(socket)).to.equal("n1");
+    callers.setAuthorities(clients.cert);
+    expect(callers.idOf(socket)).to.equal(undefined);
+    expect(new NodeCallers("").idOf(socket)).to.equal(undefined);
+  });
+});

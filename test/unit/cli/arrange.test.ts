@@ -1,0 +1,71 @@
+/**
+ * @module
+ * What may be typed in which order, and what is said to those who know another store's command line.
+ */
+
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { arrange } from "../../../src/cli/command/args/arrange.ts";
+import { UsageError } from "../../../src/cli/command/args/resolve.ts";
+import { makeProgram } from "../../../src/cli/command/program.ts";
+
+function words(line: string): readonly string[] {
+  return line === "" ? [] : line.split(" ");
+}
+
+/** What is typed, what commander gets, and the command that follows `--`. */
+const arranged: readonly (readonly [typed: string, args: string, command?: string])[] = [
+  ["get a", "get a"],
+  ["--endpoints a:1 get k", "get --endpoints a:1 k"],
+  ["--endpoints=a:1 -o json lease list", "lease list --endpoints=a:1 -o json"],
+  ["lease --endpoints a:1 grant 30s", "lease grant --endpoints a:1 30s"],
+  ["-v", "--version"],
+  ["version", "--version"],
+  ["--version", "--version"],
+  ["get --version", "get --version"],
+  ["help lease grant", "lease grant --help"],
+  ["--help get", "get --help"],
+  ["help", "help"],
+  ["put k -5", "put k -5"],
+  ["put k -- -x", "put k -- -x"],
+  ["lock a -- make -j 2 -- x", "lock a", "make -j 2 -- x"],
+  ["lock --ttl 5s a -- ls --all", "lock --ttl 5s a", "ls --all"],
+  ["lock -- -name -- ls", "lock -- -name", "ls"],
+  ["lock a", "lock a"],
+  ["watch --start a -- cat", "watch --start a", "cat"],
+  ["watch -- -key", "watch -- -key"],
+  ["watch -- -key -- cat", "watch -- -key", "cat"],
+];
+
+const refused: readonly (readonly [typed: string, says: RegExp])[] = [
+  ["gte a", /^unknown command 'gte'; did you mean balsa get\?$/],
+  ["set a b", /here that is balsa put <key> \[value\]$/],
+  ["kv get a", /here that is balsa get, put, del or keys, without kv$/],
+  ["member rm n1", /here that is balsa member remove <id>$/],
+  ["lease keep-alive 7", /here that is balsa lease keepalive <id>$/],
+  ["constructor", /^unknown command 'constructor'; balsa --help lists the commands$/],
+  ["get a --levle stale", /^unknown option '--levle'; did you mean --level\?$/],
+  ["get a -w json", /here that is -o simple\|table\|json$/],
+  ["get a --rev=3", /here that is --revision <revision>$/],
+  ["watch a --rev 3", /here that is --since <revision>$/],
+  ["--nope get a", /^unknown option '--nope'; balsa --help lists the options$/],
+  ["put k -x", /a value that begins with a dash goes after --, as in balsa put … -- -x$/],
+  ["put a b c", /too many arguments for balsa put: "c" is one more; a value with spaces goes into quotes/],
+  ["cluster 3", /"3" is one more; it takes options alone/],
+  ["lock a make deploy", /the command to run goes after --: balsa lock a -- make deploy$/],
+];
+
+describe("the order of what is typed", () => {
+  for (const [typed, args, command = ""] of arranged) {
+    it(`reads balsa ${typed}`, () => {
+      const program = makeProgram({ code: 0 });
+      expect(arrange(program, words(typed))).to.deep.equal({ args: words(args), command: words(command) });
+    });
+  }
+
+  for (const [typed, says] of refused) {
+    it(`refuses balsa ${typed}, and says what helps`, () => {
+      expect(() => arrange(makeProgram({ code: 0 }), words(typed))).to.throw(UsageError, says);
+    });
+  }
+});

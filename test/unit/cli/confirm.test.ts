@@ -1,0 +1,42 @@
+/**
+ * @module
+ * The question before much is destroyed: what counts as yes, and which transactions are asked about.
+ */
+
+import { PassThrough } from "node:stream";
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { confirm, deletesEverything } from "../../../src/cli/command/io/confirm.ts";
+
+describe("the question before much is destroyed", () => {
+  for (const [typed, confirmed] of [
+    ["y\n", true],
+    [" YES \n", true],
+    ["n\n", false],
+    ["\n", false],
+    ["yesterday\n", false],
+    ["", false],
+  ] as const) {
+    it(`takes ${JSON.stringify(typed)} for ${confirmed ? "yes" : "no"}`, async () => {
+      const [input, output] = [new PassThrough(), new PassThrough()];
+      input.end(typed);
+      expect(await confirm({ input, output }, "Go on?")).to.equal(confirmed);
+      expect(String(output.read())).to.match(/^Go on\? \[y\/N\] /);
+    });
+  }
+
+  for (const [operation, everything] of [
+    [{ delete: { prefix: "" } }, true],
+    [{ delete: { prefixBase64: "" } }, true],
+    [{ delete: { start: "" } }, true],
+    [{ txn: { then: [{ delete: { prefix: "" } }] } }, true],
+    [{ delete: { start: "", end: "b" } }, false],
+    [{ delete: { prefix: "a" } }, false],
+    [{ delete: { key: "a" } }, false],
+    [{ put: { key: "delete", value: "" } }, false],
+  ] as const) {
+    it(`${everything ? "asks" : "does not ask"} about ${JSON.stringify(operation)}`, () => {
+      expect(deletesEverything({ then: [], else: [operation] })).to.equal(everything);
+    });
+  }
+});

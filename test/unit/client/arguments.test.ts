@@ -1,0 +1,227 @@
+/**
+ * @module
+ * Mistakes of programs in plain JavaScript: what would lose or show data is refused before anything is sent, in the words
+ * of the program; the rest is warned of once.
+ */
+
+import { expect } from "chai";
+import { after, afterEach, before, describe, it } from "mocha";
+import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
+import { BalsaClient } from "../../../src/client/balsa-client.ts";
+import { answerJson, type FakeNode, startFakeNode } from "../../support/client/fake-node.ts";
+
+/** As plain JavaScript sees it: every method takes anything. */
+type Untyped = Readonly<Record<string, (...args: readonly unknown[]) => unknown>>;
+
+let node: FakeNode;
+let client: BalsaClient;
+let plain: Untyped;
+let leases: Untyped;
+let members: Untyped;
+
+before(async () => {
+  node = await startFakeNode(({ method, path }, response) => {
+    if (path.startsWith("/keys") && method === "GET") answerJson(response, 200, { revision: 4, items: [] });
+    else if (path.startsWith("/txn")) answerJson(response, 200, { succeeded: true, revision: 4, results: [] });
+    else if (path === "/lease") answerJson(response, 201, { id: "7", ttlMs: 30_000 });
+    else response.writeHead(method === "GET" ? 200 : 204, { etag: '"3"', "balsa-revision": "4" }).end();
+  });
+  client = new BalsaClient({ endpoints: [node.endpoint], timeoutMs: 2_000 });
+  plain = client as unknown as Untyped;
+  leases = client.leases as unknown as Untyped;
+  members = client.members as unknown as Untyped;
+});
+
+after(async () => {
+  client.close();
+  await node.close();
+});
+
+/** Of a promise, or of the first step of a generator. */
+async function outcomeOf(result: unknown): Promise<unknown> {
+  const isStream = typeof result === "object" && result !== null && Symbol.asyncIterator in result;
+  const settled = isStream ? (result as AsyncGenerator<unknown>).next() : result;
+  return await Promise.resolve(settled).catch((cause: unknown) => cause);
+}
+
+const controller = new AbortController();
+const half = "a\ud83d";
+
+type Mistake = readonly [call: string, args: readonly unknown[], message: RegExp];
+
+const mistakes: readonly Mistake[] = [
+  ["put", ["visits", undefined], /^put\("visits"\): the value is undefined, and has to be a string or a Uint8Array$/],
+  ["put", ["visits", 5], /^put\("visits"\): the value is 5,/],
+  ["put", ["visits", { a: 1 }], /the value is \{ a: 1 \}/],
+  ["put", ["visits", half], /half a surrogate pair/],
+  ["put", [undefined, "1"], /^put: the key is undefined/],
+  ["put", ["", "1"], /the key is empty/],
+  ["put", ["k", "v", "30s"], /the options of put are "30s"/],
+  ["put", ["k", "v", 30], /the options of put are 30/],
+  ["put", ["k", "v", null], /the options of put are null/],
+  ["put", ["k", "v", { ttl: 30 }], /ttl is 30, and takes a duration from "1s"/],
+  ["put", ["k", "v", { ttl: "30" }], /ttl is "30"/],
+  ["put", ["k", "v", { ttlMs: 30 }], /ttlMs is 30, and takes milliseconds from 1000/],
+  ["put", ["k", "v", { ttlMs: "30s" }], /ttlMs is "30s"/],
+  ["put", ["k", "v", { ttl: "30s", lease: "3" }], /exclude each other/],
+  ["put", ["k", "v", { ttl: "30s", ttlMs: 30_000 }], /ttl and ttlMs exclude each other/],
+  ["put", ["k", "v", { lease: null }], /lease is null/],
+  ["put", ["k", "v", { ttlMS: 30_000 }], /put does not take ttlMS; did you mean ttlMs\?/],
+  ["put", ["k", "v", { expiresIn: 30 }], /say ttl: "30s", or ttlMs/],
+  ["put", ["k", "v", { modRevision: 7 }], /put does not take modRevision; say condition: \{ modRevision \}/],
+  ["put", ["k", "v", { ifAbsent: true }], /say condition: "absent"/],
+  ["put", ["k", "v", { conditions: "absent" }], /did you mean condition\?/],
+  ["put", ["k", "v", { condition: null }], /condition is null, and takes "absent", "present" or \{ modRevision \}/],
+  ["put", ["k", "v", { condition: { modrevision: 7 } }], /condition is \{ modrevision: 7 \}/],
+  ["put", ["k", "v", { condition: { modRevision: undefined } }], /condition.modRevision is undefined/],
+  ["put", ["k", "v", { idempotencyKey: null }], /idempotencyKey is null/],
+  ["put", ["k", "v", { idempotencyKey: "two words" }], /visible ASCII/],
+  ["put", ["k", "v", { signal: controller }], /signal is an AbortController, and has to be an AbortSignal/],
+  ["delete", ["k", { condition: "absent" }], /takes "present" or/],
+  ["delete", ["k", { ifMatch: 7 }], /say condition/],
+  ["delete", [null], /the key is null/],
+  ["get", [""], /the key is empty/],
+  ["get", ["k", { level: "stael" }], /level is "stael", and takes "linearizable"/],
+  ["get", ["k", { maxAgeMs: 200 }], /^get\("k"\): maxAgeMs belongs to level: "stale"/],
+  ["getText", ["k", { revision: -1 }], /revision is -1/],
+  ["getItem", [7], /the key is 7/],
+  ["putAll", [{ a: "1", b: undefined }], /the value of "b" is undefined, and has to be a string/],
+  ["putAll", [new Map([["a", "1"]])], /the pairs are a Map/],
+  ["putAll", [{ a: "1" }, { ttl: "30s" }], /putAll takes no conditions and no time to live/],
+  ["list", ["tmp/"], /the range is the string "tmp\/"; say \{ prefix: "tmp\/" \}/],
+  ["list", [{ prefix: undefined }], /names no keys; prefix: "" names all keys/],
+  ["list", [{ prefx: "tmp/" }], /has the field prefx/],
+  ["list", [{ start: "a", ends: "b" }], /has the field ends/],
+  ["keys", [undefined], /the range is undefined/],
+  ["listPage", [{ prefix: "a", end: "b" }], /prefix beside start or end/],
+  ["keysPage", [{ start: "ab", end: "a" }], /the end of the range lies before its start/],
+  ["deleteRange", [{ start: "b", end: "ab" }], /the end of the range lies before its start/],
+  ["keysPage", [{ prefix: "a" }, { order: "down" }], /order is "down", and takes "asc", "desc"/],
+  ["deleteRange", ["tmp/"], /^deleteRange\("tmp\/"\): the range is the string/],
+  ["deleteRange", [{}], /names no keys/],
+  ["deleteRange", [{ prefix: "a", limit: 3 }], /has the field limit/],
+  ["deleteRange", [{ prefix: "a" }, { limit: 3 }], /all keys of the range are deleted/],
+  ["txn", [{ compare: [], success: [{ put: { key: "a", value: "1" } }] }], /does not take compare; it has if, then/],
+  ["txn", [{ iff: [], then: [] }], /does not take iff/],
+  ["txn", [{ then: { put: { key: "a", value: "1" } } }], /then is \{ put: \{…\} \}, and has to be an array/],
+  ["txn", [{ then: [{ set: { key: "a", value: "1" } }] }], /^txn: then\[0\] takes exactly one of put, get/],
+  ["txn", [{ then: [{ put: { key: "a", value: "1" }, delete: { key: "b" } }] }], /exactly one of/],
+  ["txn", [{ then: [{ put: { key: "a", value: 1 } }] }], /then\[0\]\.put: the value is 1/],
+  ["txn", [{ then: [{ put: { key: "a", value: "1", expires: 3 } }] }], /then\[0\]\.put does not take expires/],
+  ["txn", [{ then: [{ delete: { prefix: undefined } }] }], /then\[0\]\.delete: .*names no keys/],
+  ["txn", [{ if: [{ key: "a", target: "version", op: "=", operand: "1" }] }], /if\[0\]\.operand is "1"/],
+  ["txn", [{ if: [{ key: "a", target: "value", op: "==", operand: "1" }] }], /if\[0\]\.op is "=="/],
+  ["txnJson", [{ then: [] }], /the transaction is \{ then: an array \}/],
+  ["compact", [undefined], /the revision is undefined/],
+  ["watch", ["jobs/"], /the range is the string "jobs\/"/],
+  ["watch", [{ prefix: undefined }], /names no keys/],
+  ["watch", [{ prefix: "a" }, { revision: 7 }], /watch does not take revision; say since/],
+  ["watch", [{ prefix: "a" }, { since: null }], /since is null/],
+  ["lock", [undefined], /the name of the lock is undefined/],
+  ["lock", ["a", { ttl: "1h30m" }], /^lock\("a"\): ttl is "1h30m"/],
+  ["lock", ["a", { waitMs: "100" }], /waitMs is "100"/],
+  ["elect", ["a", { value: 5 }], /value is 5/],
+];
+
+describe("a call with a mistake", () => {
+  for (const [call, args, message] of mistakes) {
+    it(`is refused before anything is sent: ${message.source}`, async () => {
+      const asked = node.asked.length;
+      const refused = await outcomeOf(plain[call]?.(...args));
+      expect(refused).to.be.instanceOf(BalsaError).and.include({ code: "BAD_REQUEST", outcome: "not-applied" });
+      expect((refused as BalsaError).message).to.match(message);
+      expect(node.asked.length).to.equal(asked);
+    });
+  }
+
+  it("is a RangeError for a time that cannot be used, and names its call too", async () => {
+    const refused = await outcomeOf(plain["put"]?.("visits", "5", { timeoutMs: "5s" }));
+    expect(refused).to.be.instanceOf(RangeError).and.include({
+      code: "BAD_REQUEST",
+      message: 'put("visits"): timeoutMs is "5s", and takes milliseconds from 1 to 60000',
+    });
+  });
+
+  it("is refused in leases and members too", async () => {
+    const asked = node.asked.length;
+    const refusals = [
+      leases["grant"]?.(30),
+      leases["grant"]?.(undefined),
+      leases["hold"]?.("30"),
+      leases["revoke"]?.(undefined),
+      members["remove"]?.(""),
+      members["promote"]?.(undefined),
+    ];
+    for (const refusal of refusals) expect(await outcomeOf(refusal)).to.include({ code: "BAD_REQUEST" });
+    expect(node.asked.length).to.equal(asked);
+  });
+
+  it("of the constructor is a RangeError with a code", () => {
+    const Plain = BalsaClient as unknown as new (options?: unknown) => BalsaClient;
+    for (const options of [
+      undefined,
+      "a:1",
+      {},
+      { endpoints: "a:1" },
+      { endpoints: [] },
+      { endpoints: [undefined, ""] },
+    ]) {
+      expect(() => new Plain(options))
+        .to.throw(RangeError)
+        .that.includes({ code: "BAD_REQUEST" });
+    }
+    expect(() => new Plain({ endpoints: "a:1" })).to.throw('endpoints is "a:1", and has to be an array');
+  });
+});
+
+describe("a call that is only odd", () => {
+  const warnings: string[] = [];
+  const note = (warning: Error): void => void warnings.push(warning.message);
+
+  afterEach(() => {
+    process.off("warning", note);
+  });
+
+  it("is served, and warned of once with the nearest name", async () => {
+    process.on("warning", note);
+    for (let time = 0; time < 2; time++) {
+      await plain["put"]?.("k", "v", { timeout: 2_000, comment: "mine" });
+      await outcomeOf(plain["list"]?.({}));
+    }
+    await new Promise(setImmediate);
+    expect(warnings).to.have.length(3);
+    expect(warnings[0]).to.equal("put does not take timeout; did you mean timeoutMs?");
+    expect(warnings[1]).to.match(/^put does not take comment; it takes signal, /);
+    expect(warnings[2]).to.contain("reads the whole store");
+  });
+
+  it("is served as ever when its numbers are text, and when an item of a listing is handed on", async () => {
+    const from = node.asked.length;
+    await plain["put"]?.("k", "v", { ttlMs: "30000", condition: { modRevision: "7" }, idempotencyKey: 12 });
+    const item = { key: "k", value: "v", createRevision: 1, modRevision: 3, version: 2, lease: "4" };
+    await plain["txn"]?.({ then: [{ put: item }, { delete: { ...item, key: "l" } }] });
+    const [put, txn] = node.asked.slice(from);
+    expect(put).to.include({ path: "/key/k?ttl=30000ms" });
+    expect(put?.headers).to.include({ "if-match": '"7"', "idempotency-key": "12" });
+    expect(JSON.parse(Buffer.from(txn?.body ?? "").toString())).to.deep.equal({
+      then: [{ put: { key: "k", value: "v", lease: "4" } }, { delete: { key: "l" } }],
+    });
+  });
+
+  it("reads each key of a list that is mapped with it", async () => {
+    // As by keys.map(client.get, client), which gives each call an index for its options.
+    const found = await Promise.all(["a", "b", "c"].map((key, at) => plain["get"]?.(key, at)));
+    for (const one of found) expect(one).to.include({ revision: 4 });
+  });
+
+  it("takes a time to live as text wherever it takes one", async () => {
+    const from = node.asked.length;
+    await client.put("k", "v", { ttl: "30s" });
+    await client.txn({ then: [{ put: { key: "k", value: "v", ttl: "2m" } }] });
+    await client.leases.grant("1h");
+    const [put, txn, grant] = node.asked.slice(from);
+    expect(put?.path).to.equal("/key/k?ttl=30000ms");
+    expect(Buffer.from(txn?.body ?? "").toString()).to.contain('"ttl":"120000ms"');
+    expect(Buffer.from(grant?.body ?? "").toString()).to.equal('{"ttl":"3600000ms"}');
+  });
+});

@@ -1,0 +1,67 @@
+/**
+ * @module
+ * A program that was blocked beyond a time to live has run no timers. Its first look at `lost` tells the truth anyway.
+ */
+
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { BalsaClient } from "../../../src/client/balsa-client.ts";
+import type { FakeNode } from "../../support/client/fake-node.ts";
+import { FakeStore } from "../../support/client/fake-store.ts";
+
+const ttlMs = 600_000;
+
+describe("a holder that was blocked", () => {
+  let node: FakeNode;
+  let client: BalsaClient;
+
+  beforeEach(async () => {
+    node = await new FakeStore().start();
+    client = new BalsaClient({ endpoints: [node.endpoint] });
+  });
+
+  afterEach(async () => {
+    Reflect.deleteProperty(performance, "now");
+    client.close();
+    await node.close();
+  });
+
+  function blockFor(ms: number): void {
+    const nowMs = performance.now() + ms;
+    performance.now = () => nowMs;
+  }
+
+  const holders = {
+    lease: () => client.leases.hold(ttlMs),
+    lock: () => client.lock("job", { ttlMs }),
+    leadership: () => client.elect("boss", { ttlMs }),
+  };
+
+  for (const [name, hold] of Object.entries(holders)) {
+    it(`sees at once that its ${name} is lost, and its listeners run once`, async () => {
+      const { lost } = await hold();
+      let fired = 0;
+      lost.addEventListener("abort", () => fired++);
+      blockFor(ttlMs / 2);
+      expect(lost.aborted).to.equal(false);
+      blockFor(ttlMs / 2);
+      expect(lost.aborted).to.equal(true);
+      expect(lost.reason).to.include({ code: "LEASE_NOT_FOUND" });
+      expect(fired).to.equal(1);
+    });
+  }
+
+  it("sees it in reason and throwIfAborted, too", async () => {
+    const [one, other] = [await holders.lock(), await holders.leadership()];
+    blockFor(ttlMs);
+    expect(one.lost.reason).to.include({ code: "LEASE_NOT_FOUND" });
+    expect(() => other.lost.throwIfAborted()).to.throw("is lost");
+  });
+
+  it("has not lost what it released before", async () => {
+    const lock = await holders.lock();
+    await lock.release();
+    blockFor(ttlMs);
+    expect(lock.lost.aborted).to.equal(false);
+  });
+});

@@ -1,0 +1,109 @@
+/**
+ * @module
+ * Arguments that look like mistakes but lose nothing, and test doubles of the client.
+ */
+
+import { expect } from "chai";
+import { afterEach, describe, it } from "mocha";
+import { BalsaClient, type Change, type KeyRange, textOf, type Watch } from "../../../src/client/index.ts";
+import { answerJson, type FakeNode, startFakeNode } from "../../support/client/fake-node.ts";
+import { FakeStore } from "../../support/client/fake-store.ts";
+
+describe("harmless arguments", () => {
+  let node: FakeNode;
+  let client: BalsaClient;
+
+  async function begin(starting?: Promise<FakeNode>): Promise<void> {
+    node = await (starting ??
+      startFakeNode(({ method, path }, response) => {
+        if (path.startsWith("/keys")) return answerJson(response, 200, { revision: 4, items: [] });
+        const headers = { etag: '"3"', "balsa-revision": "4", "balsa-deleted": "1" };
+        response.writeHead(method === "GET" ? 200 : 204, headers).end();
+      }));
+    client = new BalsaClient({ endpoints: [node.endpoint], repeatWrites: false });
+  }
+
+  const failureOf = (call: Promise<unknown>): Promise<unknown> => call.catch((cause: unknown) => cause);
+
+  afterEach(async () => {
+    client.close();
+    await node.close();
+  });
+
+  it("a negative waitMs takes a free lock, and does not wait for a held one", async () => {
+    await begin(new FakeStore().start());
+    await using _ = await client.lock("job", { waitMs: -5 });
+    expect(await failureOf(client.lock("job", { waitMs: -5 }))).to.include({ code: "TIMEOUT" });
+  });
+
+  it("a page may be spread beside since", async () => {
+    await begin();
+    const page = await client.listPage({ prefix: "a" });
+    await using watch = client.watch({ prefix: "a" }, { ...page, since: page.revision });
+    await watch.started;
+    expect(node.asked[1]?.headers).to.include({ "last-event-id": "4" });
+  });
+
+  it("a result may be spread beside a condition, but no second condition", async () => {
+    await begin();
+    const result = await client.put("k", "v");
+    const options = { ...result, condition: { modRevision: 2 } };
+    await client.put("k", "v", options);
+    await client.delete("k", options);
+    for (const other of [{ ifMatch: 7 }, { condition: undefined }])
+      expect(await failureOf(client.put("k", "v", { ...options, ...other }))).to.include({ code: "BAD_REQUEST" });
+    expect(node.asked.map(({ headers }) => headers["if-match"])).to.deep.equal([undefined, '"2"', '"2"']);
+  });
+
+  it("a range that is open at both ends reads all keys, and deletes none", async () => {
+    await begin();
+    const range = { start: undefined, end: undefined } as unknown as KeyRange;
+    expect(await client.listPage(range)).to.include({ revision: 4 });
+    expect(await failureOf(client.deleteRange(range))).to.include({ code: "BAD_REQUEST" });
+    expect(node.asked.map(({ path }) => path)).to.deep.equal(["/keys?values=true&level=linearizable"]);
+  });
+});
+
+describe("textOf(undefined)", () => {
+  it("is empty, and warns once", async () => {
+    const warnings: string[] = [];
+    const note = ({ message }: Error): void => void warnings.push(message);
+    process.on("warning", note);
+    const texts = [textOf(undefined as never), textOf(undefined as never)];
+    await new Promise(setImmediate);
+    process.off("warning", note);
+    expect(texts).to.deep.equal(["", ""]);
+    expect(warnings.filter((text) => text.startsWith("textOf(undefined)"))).to.have.length(1);
+  });
+});
+
+describe("a test double of watch", () => {
+  const change: Change = { kind: "delete", key: new Uint8Array([97]), revision: 1, id: "1" };
+
+  // The compiler checks most of this.
+  it("may be an async generator, while a call still returns a Watch", async () => {
+    async function* changes(): ReturnType<BalsaClient["watch"]> {
+      yield change;
+    }
+    class Double extends BalsaClient {
+      override async *watch(): AsyncGenerator<Change, void, void> {
+        yield change;
+      }
+    }
+    const subclassed = new Double({ endpoints: ["127.0.0.1:1"] });
+    const doubles: readonly Pick<BalsaClient, "watch">[] = [
+      subclassed,
+      { watch: changes },
+      {
+        async *watch(_watched, _options) {
+          yield change;
+        },
+      },
+    ];
+    for (const double of doubles) {
+      const watch = double.watch({ key: "a" });
+      expect((await (watch satisfies Watch).next()).value).to.equal(change);
+    }
+    subclassed.close();
+  });
+});

@@ -1,0 +1,60 @@
+import { expect } from "chai";
+import { afterEach, describe, it } from "mocha";
+import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
+import { BalsaClient } from "../../../src/client/balsa-client.ts";
+import { type FakeNode, problem, type Respond, startFakeNode } from "../../support/client/fake-node.ts";
+
+describe("a backup of the client", () => {
+  let node: FakeNode;
+  let client: BalsaClient;
+
+  async function begin(respond: Respond): Promise<void> {
+    node = await startFakeNode(respond);
+    client = new BalsaClient({ endpoints: [node.endpoint], timeoutMs: 2_000, roundsMax: 1 });
+  }
+
+  afterEach(async () => {
+    client.close();
+    await node.close();
+  });
+
+  async function codeOf(work: Promise<unknown>): Promise<string> {
+    return await work.then(
+      () => "none",
+      (cause: unknown) => (cause instanceof BalsaError ? cause.code : String(cause)),
+    );
+  }
+
+  async function textOf(snapshot: AsyncIterable<Uint8Array>): Promise<string> {
+    const pieces: Uint8Array[] = [];
+    for await (const piece of snapshot) pieces.push(piece);
+    return Buffer.concat(pieces).toString();
+  }
+
+  it("gives the bytes as they come, and their revision", async () => {
+    await begin((_, response) => {
+      response.writeHead(200, { "balsa-revision": "7" });
+      response.write("one,", () => response.end("two"));
+    });
+    expect((await client.snapshot()).revision).to.equal(7);
+    expect(await textOf(await client.snapshot({ level: "stale" }))).to.equal("one,two");
+    expect(node.asked.map(({ path }) => path)).to.deep.equal(["/snapshot?level=linearizable", "/snapshot?level=stale"]);
+  });
+
+  it("fails when it breaks off, when it is ended, and when it is refused", async () => {
+    await begin((_, response) => {
+      response.writeHead(200, { "balsa-revision": "7" });
+      response.write("one,", () => response.destroy());
+    });
+    expect(await codeOf(client.snapshot().then(textOf))).to.equal("CONNECTION_LOST");
+    const ending = new AbortController();
+    const snapshot = await client.snapshot({ signal: ending.signal });
+    ending.abort("enough");
+    expect(await codeOf(textOf(snapshot))).to.equal("enough");
+    await node.close();
+    client.close();
+
+    await begin((_, response) => problem(response, 503, "OVERLOADED", "not-applied"));
+    expect(await codeOf(client.snapshot())).to.equal("OVERLOADED");
+  });
+});

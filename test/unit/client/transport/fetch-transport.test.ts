@@ -1,0 +1,92 @@
+/**
+ * @module
+ * Requests over fetch: which URLs they ask for, what counts as sent, and answers that break off.
+ */
+
+import { expect } from "chai";
+import { afterEach, describe, it } from "mocha";
+import { BalsaClient } from "../../../../src/client/fetch-client.ts";
+import {
+  type FakeNode,
+  problem,
+  type Respond,
+  startFakeNode,
+  unusedEndpoint,
+} from "../../../support/client/fake-node.ts";
+import { untilTrue } from "../../../support/until.ts";
+
+describe("the transport over fetch", () => {
+  const open: { close(): unknown }[] = [];
+
+  async function start(respond: Respond): Promise<{ readonly node: FakeNode; readonly client: BalsaClient }> {
+    const node = await startFakeNode(respond);
+    const client = new BalsaClient({ endpoints: [node.endpoint], timeoutMs: 1_000, repeatWrites: false });
+    open.push(client, node);
+    return { node, client };
+  }
+
+  const acceptPut: Respond = (_, response) => {
+    response.writeHead(204, { etag: '"7"', "balsa-revision": "9" }).end();
+  };
+
+  afterEach(async () => {
+    await Promise.all(open.splice(0).map((one) => one.close()));
+  });
+
+  it("asks for every key that a URL can name, and for no other", async () => {
+    const { node, client } = await start(acceptPut);
+    for (const key of ["a/b", "a/../b", "../", "x/.", "a?b=c#d", "%2e"]) await client.put(key, "", { ttl: "2s" });
+    const keys = node.asked.map(({ path }) => decodeURIComponent(path.replace("/key/", "").replace("?ttl=2000ms", "")));
+    expect(keys).to.deep.equal(["a/b", "a/../b", "../", "x/.", "a?b=c#d", "%2e"]);
+    for (const key of [".", ".."]) {
+      const refused = await client.put(key, "1").catch((cause: unknown) => cause);
+      expect(refused).to.include({ code: "BAD_REQUEST", outcome: "not-applied" });
+    }
+    expect(node.asked).to.have.length(6);
+  });
+
+  it("says that nothing was applied only when there was no connection", async () => {
+    const nobody = new BalsaClient({ endpoints: [await unusedEndpoint()], timeoutMs: 100 });
+    const unreachable = await nobody.put("a", "1").catch((cause: unknown) => cause);
+    expect(unreachable).to.include({ code: "UNREACHABLE", outcome: "not-applied" });
+    const { client } = await start((_, response) => response.destroy());
+    const broken = await client.put("a", "1").catch((cause: unknown) => cause);
+    expect(broken).to.include({ code: "CONNECTION_LOST", outcome: "unknown" });
+    const silent = await start(() => undefined);
+    const late = await silent.client.put("a", "1", { timeoutMs: 50 }).catch((cause: unknown) => cause);
+    expect(late).to.include({ code: "TIMEOUT", outcome: "unknown" });
+  });
+
+  it("tells what a node refuses, and ends what is under way when it is closed", async () => {
+    const { client } = await start((_, response) => problem(response, 507, "STORAGE_FULL", "not-applied"));
+    expect(await client.put("a", "1").catch((cause: unknown) => cause)).to.include({ code: "STORAGE_FULL" });
+    const silent = await start(() => undefined);
+    const pending = silent.client.get("a").catch((cause: unknown) => cause);
+    await untilTrue("a request", () => silent.node.asked.length > 0);
+    silent.client.close();
+    expect(await pending).to.include({ code: "CONNECTION_LOST" });
+  });
+
+  it("sends a token, and leaves certificates to the platform", async () => {
+    const { node } = await start(acceptPut);
+    const client = new BalsaClient({ endpoints: [node.endpoint], token: "secret" });
+    await client.put("a", "1");
+    expect(node.asked[0]?.headers.authorization).to.equal("Bearer secret");
+    const tls = { ca: "-----BEGIN CERTIFICATE-----" };
+    expect(() => new BalsaClient({ endpoints: [node.endpoint], tls })).to.throw(
+      RangeError,
+      "tls works in Node.js only",
+    );
+  });
+
+  it("says so where there is no fetch", async () => {
+    const { client } = await start(acceptPut);
+    const { fetch } = globalThis;
+    Reflect.deleteProperty(globalThis, "fetch");
+    try {
+      expect(String(await client.put("a", "1").catch((cause: unknown) => cause))).to.contain("there is no fetch here");
+    } finally {
+      globalThis.fetch = fetch;
+    }
+  });
+});

@@ -1,0 +1,112 @@
+/**
+ * @module
+ * Requests over node:http: what counts as sent, and errors that come when nobody waits any more.
+ */
+
+import { getEventListeners } from "node:events";
+import type { IncomingMessage } from "node:http";
+import { expect } from "chai";
+import { afterEach, describe, it } from "mocha";
+import { StoreClient } from "../../../../src/client/store-client.ts";
+import { Ending } from "../../../../src/client/transport/cancellation.ts";
+import { NodeTransport } from "../../../../src/client/transport/node-transport.ts";
+import { TransportError, type TransportRequest } from "../../../../src/client/transport/transport.ts";
+import { type FakeNode, startFakeNode } from "../../../support/client/fake-node.ts";
+import { startProgram } from "../../../support/client/program.ts";
+import { untilTrue } from "../../../support/until.ts";
+
+describe("the transport over node:http", () => {
+  const open: { close(): unknown }[] = [];
+
+  async function silentNode(): Promise<FakeNode> {
+    const node = await startFakeNode(() => undefined);
+    open.push(node);
+    return node;
+  }
+
+  function requestTo(node: FakeNode, more: Partial<TransportRequest> = {}): TransportRequest {
+    const endpoint = new URL(node.endpoint);
+    const ending = new Ending();
+    return { method: "PUT", endpoint, path: "/key/a", headers: {}, background: false, ending, ...more };
+  }
+
+  afterEach(async () => {
+    await Promise.all(open.splice(0).map((one) => one.close()));
+  });
+
+  it("says that nothing was sent when there is no network, no such name and no connection", async () => {
+    const node = await silentNode();
+    const unknownName = (_: string, __: object, found: (error: Error) => void): void =>
+      found(Object.assign(new Error("getaddrinfo ENOTFOUND"), { code: "ENOTFOUND" }));
+    // An address of documentation, which this machine does not have: the connection fails before it begins.
+    const cases = [{ localAddress: "192.0.2.1" }, { lookup: unknownName }] as const;
+    for (const options of cases) {
+      const transport = new NodeTransport(options as ConstructorParameters<typeof NodeTransport>[0]);
+      const endpoint = new URL(node.endpoint.replace("127.0.0.1", "localhost"));
+      const request = "lookup" in options ? { endpoint } : {};
+      const failure = await transport.request(requestTo(node, request)).catch((cause: unknown) => cause);
+      expect(failure).to.be.instanceOf(TransportError).and.include({ sent: false });
+      const client = new StoreClient({ endpoints: [endpoint.href], timeoutMs: 100 }, transport);
+      const refused = await client.put("a", "1").catch((cause: unknown) => cause);
+      expect(refused).to.include({ code: "UNREACHABLE", outcome: "not-applied" });
+    }
+    expect(node.asked).to.have.length(0);
+  });
+
+  it("refuses a body that cannot be sent, and leaves no request behind whose error nobody hears", async () => {
+    const node = await silentNode();
+    const transport = new NodeTransport();
+    const body = 5 as unknown as Uint8Array;
+    const failure = await transport.request(requestTo(node, { body })).catch((cause: unknown) => cause);
+    expect(failure).to.include({ code: "BAD_REQUEST", outcome: "not-applied" });
+    transport.close();
+    // An unhandled error event would end the test run here.
+    await new Promise(setImmediate);
+  });
+
+  it("fails with what is left of an answer that breaks off between its head and its body", async () => {
+    const node = await startFakeNode((_, response) => {
+      response.writeHead(200, { "content-length": "10" }).write("half", () => response.destroy());
+    });
+    open.push(node);
+    const answer = await new NodeTransport().request(requestTo(node));
+    const body = answer.chunks as IncomingMessage;
+    await untilTrue("the end of the connection", () => body.destroyed);
+    expect(await answer.whole(100).catch((cause: unknown) => cause)).to.be.instanceOf(TransportError);
+  });
+});
+
+describe("a program that ignores what a call was refused for", () => {
+  it("goes on when the client is closed", async () => {
+    const node = await startFakeNode(() => undefined);
+    const body = `client.put("visits", 5).catch(() => {});
+      client.put("visits", "5").catch(() => {});
+      client.get("visits").catch(() => {});
+      await once(process.stdin.resume(), "end");
+      client.close();`;
+    const program = startProgram(node.endpoint, body);
+    try {
+      await untilTrue("two requests under way", () => node.asked.length === 2);
+      program.child.stdin.end();
+      expect(await program.end).to.deep.equal({ code: 0, stdout: "", stderr: "" });
+    } finally {
+      await node.close();
+    }
+  });
+});
+
+describe("one signal for many calls", () => {
+  it("has one listener, and none once they have ended", async () => {
+    const node = await startFakeNode((_, response) => {
+      response.writeHead(200, { etag: '"3"', "balsa-revision": "5" }).end("x");
+    });
+    const client = new StoreClient({ endpoints: [node.endpoint] }, new NodeTransport());
+    const { signal } = new AbortController();
+    const calls = Array.from({ length: 30 }, () => client.get("a", { signal }));
+    expect(getEventListeners(signal, "abort")).to.have.length(1);
+    await Promise.all(calls);
+    expect(getEventListeners(signal, "abort")).to.have.length(0);
+    client.close();
+    await node.close();
+  });
+});

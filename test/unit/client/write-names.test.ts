@@ -1,0 +1,253 @@
+/**
+ * @module
+ * How the client names its writes: by keys at first, by numbers of a session once the cluster has given it one.
+ */
+
+import { expect } from "chai";
+import { afterEach, describe, it } from "mocha";
+import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
+import { BalsaClient, type ClientOptions } from "../../../src/client/balsa-client.ts";
+import { sessionNumbersMax, WriteNames, WriteSession } from "../../../src/client/call/write-names.ts";
+import { sessionNumbersMax as acceptedMax } from "../../../src/kv/limits.ts";
+import {
+  type Asked,
+  answerJson,
+  type FakeNode,
+  problem,
+  type Respond,
+  startFakeNode,
+} from "../../support/client/fake-node.ts";
+
+const keyedWrites = 8;
+const open: { close(): unknown }[] = [];
+
+const accept: Respond = (_, response) => {
+  response.writeHead(204, { etag: '"7"', "balsa-revision": "9", "balsa-deleted": "1" }).end();
+};
+
+/** A node that opens sessions `s1`, `s2` and so on, and answers writes as `onWrite` does. */
+async function node(onWrite: Respond, onOpen?: Respond): Promise<FakeNode> {
+  let opened = 0;
+  const fake = await startFakeNode((asked, response) => {
+    if (asked.path !== "/session") return onWrite(asked, response);
+    if (onOpen !== undefined) return onOpen(asked, response);
+    answerJson(response, 201, { id: `s${++opened}` });
+  });
+  open.push(fake);
+  return fake;
+}
+
+function clientOf(endpoints: readonly string[], options: Partial<ClientOptions> = {}): BalsaClient {
+  const client = new BalsaClient({ endpoints, timeoutMs: 2_000, ...options });
+  open.push(client);
+  return client;
+}
+
+/** Of each write that was asked: its place in a session, or that it had a key. */
+function namesOf({ asked }: FakeNode): string[] {
+  return asked
+    .filter(({ path }) => path !== "/session")
+    .map(({ headers }) =>
+      String(headers["balsa-session"] ?? (headers["idempotency-key"] === undefined ? "none" : "key")),
+    );
+}
+
+function openings({ asked }: FakeNode): number {
+  return asked.filter(({ path }) => path === "/session").length;
+}
+
+/** Writes until the client has a new session, and forgets what was asked until then. */
+async function withSession(client: BalsaClient, fake: FakeNode): Promise<void> {
+  (fake.asked as Asked[]).length = 0;
+  while (!namesOf(fake).some((name) => name.startsWith("s"))) await client.put("a", "1");
+  (fake.asked as Asked[]).length = 0;
+}
+
+async function errorFrom(call: Promise<unknown>): Promise<BalsaError> {
+  const caught: unknown = await call.then(
+    () => undefined,
+    (cause: unknown) => cause,
+  );
+  if (caught instanceof BalsaError) return caught;
+  throw new Error("the call did not throw a BalsaError", { cause: caught });
+}
+
+/** Refuses the first of the writes in a session, and accepts all others. */
+function refusingOne(refuse: Respond): { readonly respond: Respond; arm(): void } {
+  let isArmed = false;
+  const respond: Respond = (asked, response) => {
+    if (!isArmed) return accept(asked, response);
+    isArmed = false;
+    refuse(asked, response);
+  };
+  return { respond, arm: () => (isArmed = true) };
+}
+
+afterEach(async () => {
+  await Promise.all(open.splice(0).map((one) => one.close()));
+});
+
+describe("the names that a client gives its writes", () => {
+  it("are keys at first, and then numbers of one session, each with the lowest awaited one", async () => {
+    const fake = await node(accept);
+    const client = clientOf([fake.endpoint]);
+    for (let write = 0; write < keyedWrites; write++) await client.put("a", "1");
+    expect(namesOf(fake)).to.deep.equal(Array(keyedWrites).fill("key"));
+    await withSession(client, fake);
+    await client.delete("a");
+    await Promise.all([client.put("a", "1"), client.put("b", "1")]);
+    expect(namesOf(fake).sort()).to.deep.equal([
+      "s1; number=2; awaited=2",
+      "s1; number=3; awaited=3",
+      "s1; number=4; awaited=3",
+    ]);
+    expect(openings(fake)).to.equal(0);
+  });
+
+  it("stay keys where the cluster has no sessions, and it is not asked again at once", async () => {
+    const fake = await node(accept, (_, response) => problem(response, 404, "ROUTE_NOT_FOUND", "not-applied"));
+    const client = clientOf([fake.endpoint]);
+    for (let write = 0; write < 3 * keyedWrites; write++) await client.put("a", "1");
+    expect(namesOf(fake)).to.deep.equal(Array(3 * keyedWrites).fill("key"));
+    expect(openings(fake)).to.equal(1);
+  });
+
+  it("stay keys where the field of sessions does not reach the nodes", async () => {
+    const fake = await node(accept, ({ headers }, response) => {
+      expect(headers["balsa-session"]).to.equal("new");
+      problem(response, 400, "BAD_REQUEST", "not-applied");
+    });
+    const client = clientOf([fake.endpoint]);
+    for (let write = 0; write < 3 * keyedWrites; write++) await client.put("a", "1");
+    expect(namesOf(fake)).to.deep.equal(Array(3 * keyedWrites).fill("key"));
+  });
+
+  it("are asked for once where browsers refuse the field, which looks like a lost connection", async () => {
+    const fake = await node(accept, (_, response) => response.destroy());
+    const client = clientOf([fake.endpoint]);
+    for (let write = 0; write < 3 * keyedWrites; write++) await client.put("a", "1");
+    expect(openings(fake)).to.equal(1);
+  });
+
+  it("are those that the program gives, and none where it wants none", async () => {
+    const fake = await node(accept);
+    const client = clientOf([fake.endpoint]);
+    await withSession(client, fake);
+    await client.put("a", "1", { idempotencyKey: "mine" });
+    expect(fake.asked[0]?.headers).to.include({ "idempotency-key": "mine" }).and.not.to.have.property("balsa-session");
+    const plain = clientOf([fake.endpoint], { repeatWrites: false });
+    for (let write = 0; write < 2 * keyedWrites; write++) await plain.put("a", "1");
+    expect(namesOf(fake).slice(1)).to.deep.equal(Array(2 * keyedWrites).fill("none"));
+    expect(openings(fake)).to.equal(0);
+  });
+
+  it("are the same when a write is sent again, at whatever node", async () => {
+    const doubtful = refusingOne((_, response) => problem(response, 504, "TIMEOUT", "unknown"));
+    const [fake, other] = [await node(doubtful.respond), await node(accept)];
+    const client = clientOf([fake.endpoint, other.endpoint]);
+    await withSession(client, fake);
+    doubtful.arm();
+    await client.put("a", "1");
+    expect(namesOf(fake)).to.deep.equal(["s1; number=2; awaited=2"]);
+    expect(namesOf(other)).to.deep.equal(namesOf(fake));
+  });
+});
+
+describe("a session that the cluster has forgotten", () => {
+  const expired = refusingOne((_, response) => problem(response, 410, "SESSION_EXPIRED", "unknown"));
+
+  it("fails no write that is sent for the first time: it goes at once under a key", async () => {
+    const fake = await node(expired.respond);
+    const client = clientOf([fake.endpoint], { roundsMax: 1 });
+    await withSession(client, fake);
+    expired.arm();
+    await client.put("a", "1");
+    expect(namesOf(fake)).to.deep.equal(["s1; number=2; awaited=2", "key"]);
+    await withSession(client, fake);
+    await client.put("a", "1");
+    expect(namesOf(fake)).to.deep.equal(["s2; number=2; awaited=2"]);
+  });
+
+  it("is left where a node knows of no sessions, as after a restore: it takes the write under a key", async () => {
+    const stale = refusingOne((_, response) => problem(response, 503, "TOO_STALE", "not-applied"));
+    const fake = await node(stale.respond);
+    const client = clientOf([fake.endpoint], { roundsMax: 1 });
+    await withSession(client, fake);
+    stale.arm();
+    await client.put("a", "1");
+    expect(namesOf(fake)).to.deep.equal(["s1; number=2; awaited=2", "key"]);
+    await withSession(client, fake);
+    await client.put("a", "1");
+    expect(namesOf(fake)).to.deep.equal(["s2; number=2; awaited=2"]);
+  });
+
+  it("leaves the outcome of a write open that may have been applied before", async () => {
+    const fake = await node(expired.respond);
+    const doubtful = refusingOne((_, response) => {
+      expired.arm();
+      response.destroy();
+    });
+    const first = await node(doubtful.respond);
+    const client = clientOf([first.endpoint, fake.endpoint]);
+    await withSession(client, first);
+    doubtful.arm();
+    const error = await errorFrom(client.put("a", "1"));
+    // A program knows nothing of sessions: it is told what it was told before there were any.
+    expect(error).to.include({ code: "CONNECTION_LOST", outcome: "unknown" });
+    expect(namesOf(fake)).to.deep.equal(["s1; number=2; awaited=2"]);
+  });
+});
+
+describe("a write that the cluster has no room to remember", () => {
+  it("goes under a key, and then without one", async () => {
+    let refusals = 0;
+    const fake = await node((asked, response) => {
+      if (refusals === 0) return accept(asked, response);
+      refusals -= 1;
+      problem(response, 503, "OVERLOADED", "not-applied");
+    });
+    const client = clientOf([fake.endpoint]);
+    await withSession(client, fake);
+    refusals = 2;
+    await client.put("a", "1");
+    expect(namesOf(fake)).to.deep.equal(["s1; number=2; awaited=2", "key", "none"]);
+  });
+});
+
+describe("a session of the client", () => {
+  it("has as many numbers at once as the cluster takes", () => {
+    expect(sessionNumbersMax).to.equal(acceptedMax);
+    const session = new WriteSession("s");
+    const stuck = session.take();
+    let last = stuck;
+    while (session.isOpen) {
+      last = session.take();
+      session.settle(last);
+    }
+    expect(last - stuck).to.equal(sessionNumbersMax - 1);
+    session.settle(stuck);
+    expect(session.isOpen).to.equal(true);
+    expect(session.placeOf(session.take())).to.equal("s; number=4097; awaited=4097");
+  });
+
+  it("is followed by another when one write is awaited for too long", async () => {
+    let opened = 0;
+    const names = new WriteNames(() => Promise.resolve(`s${++opened}`));
+    const settled = async (): Promise<string> => {
+      const repetition = names.take();
+      await Promise.resolve();
+      names.settle(repetition);
+      return repetition.kind === "numbered" ? repetition.session.placeOf(repetition.number).slice(0, 2) : "key";
+    };
+    for (let write = 0; write < keyedWrites; write++) await settled();
+    names.take();
+    const counts = new Map<string, number>();
+    for (let write = 0; write < sessionNumbersMax + 10; write++) {
+      const name = await settled();
+      counts.set(name, (counts.get(name) ?? 0) + 1);
+    }
+    expect(counts.get("s1")).to.equal(sessionNumbersMax - 1);
+    expect(counts.get("s2")).to.be.at.least(9);
+    expect(opened).to.equal(2);
+  });
+});

@@ -1,0 +1,57 @@
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { addressesOf } from "../../../src/cluster/options/addresses.ts";
+import type { NodeOptions, StartOptions } from "../../../src/cluster/options/options.ts";
+
+const files = { cert: "node.pem", key: "node.key", ca: "ca.pem" };
+const loopback = ["127.0.0.1:0", "127.3.2.1:0", "localhost:0", "[::1]:0"];
+const outside = ["10.0.0.1:0", "0.0.0.0:0", "[::]:0", "n1.example:0"];
+
+/** Whether a node may listen there; what others are told is not looked at. */
+function isTaken(options: StartOptions): boolean {
+  const told = { advertiseHttp: "n1.example:8091", advertiseRaft: "n1.example:9091" };
+  const complete = { http: "127.0.0.1:0", raft: "127.0.0.1:0", insecure: false, ...told, ...options } as NodeOptions;
+  try {
+    addressesOf(complete);
+    return true;
+  } catch (cause) {
+    expect(String(cause)).match(/^StartError: (?:http|raft) is .* is not a loopback address/);
+    return false;
+  }
+}
+
+describe("where a node may listen", () => {
+  it("is on loopback, whatever else is set", () => {
+    for (const address of loopback) expect(isTaken({ http: address, raft: address }), address).equal(true);
+  });
+
+  it("is anywhere when an open port is meant", () => {
+    for (const address of outside)
+      expect(isTaken({ http: address, raft: address, insecure: true }), address).equal(true);
+  });
+
+  it("is outside loopback for clients when TLS and tokens are required", () => {
+    const cases: readonly (readonly [StartOptions, boolean])[] = [
+      [{}, false],
+      [{ tls: files }, false],
+      [{ tokens: "required" }, false],
+      [{ tls: files, tokens: "accepted" }, false],
+      [{ tls: { ...files, mode: "both" }, tokens: "required" }, false],
+      [{ tls: { ...files, mode: "off" }, tokens: "required" }, false],
+      [{ peerTls: files, tokens: "required" }, false],
+      [{ tls: files, tokens: "required" }, true],
+    ];
+    for (const http of outside)
+      for (const [options, taken] of cases) expect(isTaken({ ...options, http }), JSON.stringify(options)).equal(taken);
+  });
+
+  it("is outside loopback for other nodes when they need certificates", () => {
+    const cases: readonly (readonly [StartOptions, boolean])[] = [
+      [{ tls: files, tokens: "required" }, false],
+      [{ peerTls: { ...files, mode: "both" } }, false],
+      [{ peerTls: files }, true],
+    ];
+    for (const raft of outside)
+      for (const [options, taken] of cases) expect(isTaken({ ...options, raft }), JSON.stringify(options)).equal(taken);
+  });
+});

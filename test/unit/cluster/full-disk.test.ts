@@ -1,0 +1,28 @@
+import { tmpdir } from "node:os";
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { ActorEndedError } from "../../../src/actors/runtime/threads.ts";
+import { isForWantOfSpace, spaceIn } from "../../../src/cluster/heal/full-disk.ts";
+
+const ended = (name: string, message: string): ActorEndedError =>
+  new ActorEndedError("log", { name, message, stack: "" });
+
+describe("a node that ended on a full disk", () => {
+  it("is told from one whose disk fails, and from one that has lost data", () => {
+    expect(isForWantOfSpace(ended("StorageError", "cannot write /data/log: ENOSPC"))).to.equal(true);
+    expect(isForWantOfSpace(ended("StorageError", "cannot write /data/log: EIO"))).to.equal(false);
+    expect(isForWantOfSpace(ended("LostDataError", "the log is gone: ENOSPC"))).to.equal(false);
+  });
+
+  it("is started again where there is space, and waits no longer than it is wanted", async () => {
+    const said: string[] = [];
+    const say = (message: string): void => void said.push(message);
+    await spaceIn(tmpdir(), new AbortController().signal, say, 1);
+    await spaceIn(tmpdir(), AbortSignal.abort(), say);
+    const wanted = new AbortController();
+    const waiting = spaceIn(tmpdir(), wanted.signal, say, 60_000);
+    wanted.abort();
+    await waiting;
+    expect(said).to.deep.equal([]);
+  });
+});

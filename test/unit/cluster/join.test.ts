@@ -1,0 +1,150 @@
+import { once } from "node:events";
+import { createServer, type RequestListener, type Server } from "node:http";
+import { createServer as createTcpServer } from "node:net";
+import { expect } from "chai";
+import { afterEach, describe, it } from "mocha";
+import { StartError } from "../../../src/base/errors/balsa-error.ts";
+import { clusterIdAt, type JoinRequest, join } from "../../../src/cluster/join/join.ts";
+import { plainCalls } from "../../support/cluster/plain-calls.ts";
+
+const request: JoinRequest = {
+  id: "n2",
+  httpAddr: "127.0.0.1:8092",
+  raftAddr: "127.0.0.1:9092",
+  incarnation: "abc",
+  role: "voter",
+};
+
+const servers: Server[] = [];
+
+async function listen(answer: RequestListener): Promise<string> {
+  const server = createServer(answer).listen(0, "127.0.0.1");
+  servers.push(server);
+  await once(server, "listening");
+  const address = server.address();
+  return `http://127.0.0.1:${address !== null && typeof address === "object" ? address.port : 0}`;
+}
+
+async function failureOf(work: Promise<unknown>): Promise<unknown> {
+  return await work.then(
+    () => null,
+    (cause: unknown) => cause,
+  );
+}
+
+const never = new AbortController().signal;
+
+describe("joining", () => {
+  afterEach(() => {
+    for (const server of servers.splice(0)) server.close().closeAllConnections();
+  });
+
+  it("asks again while another change is under way or no leader is known, and says each reason once", async () => {
+    const answers = [
+      [409, { code: "CONFIG_CHANGE_PENDING", detail: "another change" }],
+      [409, { code: "CONFIG_CHANGE_PENDING", detail: "another change" }],
+      [503, { code: "NO_LEADER", detail: "no leader" }],
+      [200, {}],
+    ] as const;
+    let asked = 0;
+    const url = await listen((_, response) => {
+      const [status, body] = answers[asked++] ?? [500, {}];
+      response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(body));
+    });
+    const reasons: string[] = [];
+    await join(plainCalls, url, request, never, (why) => reasons.push(why));
+    expect(asked).to.equal(4);
+    expect(reasons).to.deep.equal(["another change", "no leader"]);
+  });
+
+  it("says that it waits while nobody answers", async function () {
+    this.timeout(20_000);
+    let answer: () => void = () => undefined;
+    const url = await listen((_, response) => {
+      answer = () => void response.writeHead(200, { "content-type": "application/json" }).end("{}");
+    });
+    const reasons: string[] = [];
+    await join(plainCalls, url, request, never, (why) => {
+      reasons.push(why);
+      answer();
+    });
+    expect(reasons.join()).to.match(/has not answered yet: this node is catching up, or the cluster has no leader$/);
+  });
+
+  it("gives up when the cluster refuses for good, with its words", async () => {
+    const url = await listen((_, response) => {
+      response.writeHead(409).end(JSON.stringify({ code: "MEMBER_EXISTS", detail: "n2 lives elsewhere" }));
+    });
+    const failure = await failureOf(join(plainCalls, url, request, never, () => undefined));
+    expect(failure).to.be.instanceOf(StartError);
+    expect(String(failure)).to.contain("n2 lives elsewhere");
+  });
+
+  it("ends at once, with its request, when it is abandoned", async () => {
+    const abandon = new AbortController();
+    let gone: Promise<unknown> = Promise.resolve();
+    const url = await listen((incoming) => {
+      gone = once(incoming.socket, "close");
+      abandon.abort();
+    });
+    await join(plainCalls, url, request, abandon.signal, () => expect.fail("an abandoned join has nothing to say"));
+    await gone;
+  });
+
+  it("waits for a node that is not up yet, and says each reason", async () => {
+    const early = createServer().listen(0, "127.0.0.1");
+    await once(early, "listening");
+    const address = early.address();
+    const port = address !== null && typeof address === "object" ? address.port : 0;
+    early.close();
+    await once(early, "close");
+    const lines: string[] = [];
+    const answers = [502, 503, 200];
+    let attempts = 0;
+    const clusterId = await clusterIdAt(plainCalls, `http://127.0.0.1:${port}`, (line) => {
+      lines.push(line);
+      if (lines.length > 1) return;
+      servers.push(
+        createServer((_, response) => {
+          response.writeHead(answers[attempts++] ?? 200).end(JSON.stringify({ clusterId: "c1" }));
+        }).listen(port, "127.0.0.1"),
+      );
+    });
+    expect(clusterId).to.equal("c1");
+    expect(lines).to.have.length(3);
+    expect(lines[0]).to.match(/^no node answers at http:.*ECONNREFUSED.*trying again$/);
+    expect(lines[2]).to.include("status 503");
+  });
+
+  it("waits for a node that is waiting for its own resync", async () => {
+    const statuses = [{ clusterId: null, role: "repairing" }, { clusterId: "c1" }];
+    const url = await listen((_, response) => response.end(JSON.stringify(statuses.shift())));
+    expect(await clusterIdAt(plainCalls, url, () => undefined)).to.equal("c1");
+  });
+
+  it("ends the wait when its signal says so, with the reason", async () => {
+    const end = new AbortController();
+    const failure = await failureOf(clusterIdAt(plainCalls, "http://127.0.0.1:1", () => end.abort(), end.signal));
+    expect(failure).to.be.instanceOf(StartError);
+    expect(String(failure)).to.match(/no node answered at http:\/\/127\.0\.0\.1:1,.*ECONNREFUSED/);
+  });
+
+  it("waits for nothing where something else answers, or where nobody can be asked", async () => {
+    const web = await listen((_, response) => response.writeHead(404).end("not here"));
+    const silent = (): void => undefined;
+    expect(String(await failureOf(clusterIdAt(plainCalls, web, silent)))).to.contain(
+      "not a node of a Balsa cluster (status 404)",
+    );
+    expect(String(await failureOf(clusterIdAt(plainCalls, "http://127.0.0.1:99999", silent)))).to.contain(
+      "is no node: ",
+    );
+    const mail = createTcpServer((socket) => socket.end("220 mail.example ESMTP\r\n")).listen(0, "127.0.0.1");
+    await once(mail, "listening");
+    const address = mail.address();
+    const port = address !== null && typeof address === "object" ? address.port : 0;
+    expect(String(await failureOf(clusterIdAt(plainCalls, `http://127.0.0.1:${port}`, silent)))).to.contain(
+      "is no node: ",
+    );
+    mail.close();
+  });
+});

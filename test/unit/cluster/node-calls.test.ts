@@ -1,0 +1,148 @@
+import { once } from "node:events";
+import { createServer, type RequestListener } from "node:http";
+import { createServer as createSecureServer } from "node:https";
+import { type AddressInfo, createServer as createTcpServer, type Server } from "node:net";
+import { expect } from "chai";
+import { afterEach, describe, it } from "mocha";
+import { StartError } from "../../../src/base/errors/balsa-error.ts";
+import { onFirstByte } from "../../../src/base/tls/first-byte.ts";
+import type { PortTls, TlsMode } from "../../../src/base/tls/mode.ts";
+import { NodeCallers } from "../../../src/base/tls/node-callers.ts";
+import { NodeCalls, TlsCallError } from "../../../src/cluster/join/node-calls.ts";
+import { findCluster } from "../../../src/cluster/join/other-cluster.ts";
+import {
+  type MadeCertificate,
+  makeAuthority,
+  makeCertificate,
+  makeNodeCertificate,
+} from "../../support/certificates.ts";
+import { plainCalls } from "../../support/cluster/plain-calls.ts";
+import { failureOf } from "../../support/until.ts";
+
+const nodes = makeAuthority("nodes");
+const others = makeAuthority("others");
+const n1 = makeNodeCertificate(nodes, "n1");
+const n2 = makeNodeCertificate(nodes, "n2");
+const limits = { timeoutMs: 5_000 };
+
+/** Of n1: what its two ports have. */
+function callsWith(http: TlsMode, peer: TlsMode = http, token?: string): NodeCalls {
+  const credentials = { cert: n1.cert, key: n1.key, ca: nodes.cert };
+  const by = (mode: TlsMode): PortTls => (mode === "off" ? { mode } : { mode, credentials });
+  const [httpTls, peerTls] = [by(http), by(peer)];
+  return new NodeCalls({ of: (port) => (port === "http" ? httpTls : peerTls) }, token);
+}
+
+describe("a node's calls to nodes", () => {
+  const servers: Server[] = [];
+  afterEach(() => {
+    for (const server of servers.splice(0)) server.close();
+  });
+
+  /** Gives `host:port`. */
+  async function listening(server: Server): Promise<string> {
+    servers.push(server);
+    server.listen(0, "127.0.0.1");
+    await once(server, "listening");
+    return `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  }
+
+  function secure(
+    { cert, key }: MadeCertificate,
+    answer: RequestListener = (_, response) => response.end("{}"),
+  ): Server {
+    return createSecureServer({ cert, key, ca: nodes.cert, requestCert: true, rejectUnauthorized: false }, answer);
+  }
+
+  it("are known by the node's certificate", async () => {
+    const callers = new NodeCallers(nodes.cert);
+    const address = await listening(
+      secure(n2, ({ socket }, response) => response.end(JSON.stringify({ id: callers.idOf(socket) }))),
+    );
+    const answer = await callsWith("required").ask("GET", `https://${address}`, "/status", undefined, limits);
+    expect(answer).to.deep.equal({ status: 200, body: { id: "n1" }, url: `https://${address}` });
+  });
+
+  it("go where only an address is known as this node's own port is asked", async () => {
+    const [closed, open] = [
+      await listening(secure(n2)),
+      await listening(createServer((_, response) => response.end())),
+    ];
+    const urlOf = async (mode: TlsMode, address: string): Promise<string> =>
+      (await callsWith(mode).ask("GET", address, "/status", undefined, limits)).url;
+    expect(await urlOf("required", closed)).to.equal(`https://${closed}`);
+    expect(await urlOf("both", closed)).to.equal(`https://${closed}`);
+    expect(await urlOf("both", open)).to.equal(`http://${open}`);
+    expect(await urlOf("off", open)).to.equal(`http://${open}`);
+    expect(await failureOf(urlOf("required", open)), "never in plain text").to.be.instanceOf(TlsCallError);
+  });
+
+  it("ask a node with TLS that takes nothing else by now, where its URL is from before", async () => {
+    const closed = secure(n2, (_, response) => response.end('{"id":"n2"}'));
+    const plain = createServer((_, response) => response.writeHead(400).end('{"code":"BAD_REQUEST"}'));
+    const address = await listening(
+      createTcpServer((socket) => onFirstByte(socket, (isTls) => (isTls ? closed : plain).emit("connection", socket))),
+    );
+    const url = `http://${address}`;
+    const answer = await callsWith("required").ask("GET", url, "/status", undefined, limits);
+    expect(answer).to.deep.equal({ status: 200, body: { id: "n2" }, url: `https://${address}` });
+    const stranger = await plainCalls.ask("GET", url, "/status", undefined, limits);
+    expect(stranger, "without the authority").to.include({ status: 400, url });
+  });
+
+  const wrongs: readonly (readonly [name: string, certificate: MadeCertificate, words: string])[] = [
+    ["of another authority", makeNodeCertificate(others, "n2"), "no authority that this node accepts has signed"],
+    ["that has expired", makeCertificate({ name: "n2", issuer: nodes, fromDays: -3, toDays: -1 }), "has expired"],
+    ["for another host", makeCertificate({ name: "x", issuer: nodes, hosts: ["x.example"] }), "is not for 127.0.0.1"],
+  ];
+  for (const [name, certificate, words] of wrongs) {
+    it(`say what is wrong with a certificate ${name}`, async () => {
+      const address = await listening(secure(certificate));
+      const failure = await failureOf(callsWith("both").ask("GET", address, "/status", undefined, limits));
+      expect(failure).to.be.instanceOf(TlsCallError);
+      expect(String(failure)).to.include(words);
+    });
+  }
+
+  it("find a node at an address that its certificate does not name", async () => {
+    const uris = ["balsa://node/n2"];
+    const address = await listening(secure(makeCertificate({ name: "n2", issuer: nodes, hosts: ["x.example"], uris })));
+    expect((await callsWith("required").ask("GET", address, "/status", undefined, limits)).status).to.equal(200);
+  });
+
+  it("bring the token to other nodes, and its own to this one alone", async () => {
+    const address = await listening(
+      createServer(({ headers }, response) => response.end(JSON.stringify({ sent: headers.authorization ?? "" }))),
+    );
+    const calls = callsWith("off", "off", "balsa_1");
+    const sent = async (): Promise<unknown> => (await calls.ask("GET", address, "/", undefined, limits)).body["sent"];
+    expect(await sent()).to.equal("Bearer balsa_1");
+    calls.setOwn(address, "own");
+    expect(await sent()).to.equal("Bearer own");
+  });
+
+  it("take a peer that does not let this node in for one that may have a cluster", async () => {
+    const found = (url: string): Promise<unknown> => failureOf(findCluster(plainCalls, [url], null));
+    const refusals: readonly (readonly [status: number, body: object])[] = [
+      [401, {}],
+      [403, {}],
+      [421, {}],
+      [400, { code: "BAD_REQUEST" }],
+    ];
+    for (const [status, body] of refusals) {
+      const address = await listening(
+        createServer((_, response) => response.writeHead(status).end(JSON.stringify(body))),
+      );
+      const failure = await found(`http://${address}`);
+      expect(failure, String(status)).to.be.instanceOf(StartError);
+      expect(String(failure)).to.include(`a cluster may be known at http://${address}`);
+    }
+    const closed = await listening(secure(n2));
+    expect(String(await found(`https://${closed}`))).to.include("no authority that this node accepts has signed");
+    const gone = createServer();
+    const address = await listening(gone);
+    gone.close();
+    await once(gone, "close");
+    expect(await findCluster(plainCalls, [`http://${address}`], null)).to.equal(null);
+  });
+});

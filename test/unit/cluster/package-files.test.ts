@@ -1,0 +1,45 @@
+import { cp, mkdir, utimes, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { fileURLToPath, pathToFileURL } from "node:url";
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import type { threadEntry } from "../../../src/cluster/package-files.ts";
+import { cleansUp, temporaryDirectory } from "../storage/state/support.ts";
+
+const built = fileURLToPath(new URL("../../../src", import.meta.url));
+
+/** `threadEntry` of a package with these files in `dist`, each written at its second. */
+async function entryWith(seconds: Readonly<Record<string, number>>): Promise<string> {
+  const dist = join(await temporaryDirectory(), "dist");
+  await cp(join(built, "errors"), join(dist, "src/errors"), { recursive: true });
+  await cp(join(built, "cluster/package-files.js"), join(dist, "src/cluster/package-files.js"));
+  await writeFile(join(dist, "package.json"), '{ "type": "module" }');
+  for (const [name, second] of Object.entries(seconds)) {
+    const path = join(dist, name);
+    await mkdir(join(path, ".."), { recursive: true });
+    await writeFile(path, "");
+    await utimes(path, second, second);
+  }
+  const copy = pathToFileURL(join(dist, "src/cluster/package-files.js")).href;
+  const loaded = (await import(copy)) as { readonly threadEntry: typeof threadEntry };
+  return loaded.threadEntry("raft").href.slice(pathToFileURL(dist).href.length + 1);
+}
+
+describe("what a thread starts from", () => {
+  cleansUp();
+
+  const bundle = "threads/raft.cjs";
+  const module = "workers/raft.js";
+  const compiled = "workers/tsconfig.tsbuildinfo";
+
+  it("is its bundle, as packages have it, and as the whole build leaves it", async () => {
+    expect(await entryWith({ [bundle]: 1 })).to.equal(bundle);
+    expect(await entryWith({ [module]: 1, [compiled]: 2, [bundle]: 3 })).to.equal(bundle);
+    expect(await entryWith({ [module]: 1, [compiled]: 1, [bundle]: 1 })).to.equal(bundle);
+  });
+
+  it("is its modules where only the compiler ran, or ran last: the bundle would be of another version", async () => {
+    expect(await entryWith({ [module]: 1, [compiled]: 1 })).to.equal(module);
+    expect(await entryWith({ [module]: 1, [bundle]: 2, [compiled]: 3 })).to.equal(module);
+  });
+});

@@ -1,0 +1,49 @@
+/**
+ * @module
+ * Programs of both releases build and read a complete `NodeOptions`. The compiler checks most of this file.
+ */
+
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import type { NodeOptions } from "../../../src/cluster/index.ts";
+import { checkNodeOptions } from "../../../src/cluster/options/check-options.ts";
+import { completeOptions } from "../../../src/cluster/options/start-options.ts";
+
+const common = {
+  id: "n1",
+  http: "127.0.0.1:0",
+  raft: "127.0.0.1:0",
+  data: "unused",
+  begin: { kind: "bootstrap" },
+  insecure: false,
+  allowedHosts: [],
+  corsOrigins: [],
+  valueBytesMax: 1_024,
+  tickMs: 100,
+  electionTimeoutTicks: 10,
+  leaseReads: false,
+  historyBytesMax: 1_024,
+  slowRequestMs: 0,
+  log: () => undefined,
+} as const;
+
+describe("the public NodeOptions", () => {
+  it("may omit heal, and gives snapshotLogBytes as a number", async () => {
+    const bytes: NodeOptions["snapshotLogBytes"] = 65_536;
+    const given: NodeOptions = { ...common, snapshotLogBytes: bytes };
+    const isNumber: NodeOptions["snapshotLogBytes"] extends number ? true : false = true;
+    expect(isNumber).to.equal(true);
+    checkNodeOptions(given);
+    expect((await completeOptions(given)).options).to.include({ heal: true, snapshotLogBytes: bytes });
+  });
+
+  it("may omit snapshotLogBytes, and gives heal as a boolean", async () => {
+    const given: NodeOptions = { ...common, heal: false };
+    const isBoolean: NodeOptions["heal"] extends boolean ? true : false = true;
+    expect(isBoolean).to.equal(true);
+    checkNodeOptions(given);
+    expect((await completeOptions(given)).options)
+      .to.include({ heal: false })
+      .and.not.have.property("snapshotLogBytes");
+  });
+});

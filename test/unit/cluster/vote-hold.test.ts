@@ -1,0 +1,57 @@
+import { existsSync } from "node:fs";
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { StorageError } from "../../../src/base/errors/balsa-error.ts";
+import { renewVoteHold } from "../../../src/cluster/host/vote-hold.ts";
+import { fakeClocks } from "../../support/fake-clock.ts";
+import { untilTrue } from "../../support/until.ts";
+
+describe("the word that earlier processes of a directory have given", () => {
+  const useFakeClock = fakeClocks();
+  let directory: string;
+  let file: string;
+
+  beforeEach(async () => {
+    directory = await mkdtemp(join(tmpdir(), "balsa-vote-hold-"));
+    file = join(directory, "vote-hold");
+  });
+
+  afterEach(async () => {
+    await rm(directory, { recursive: true, force: true });
+  });
+
+  it("is noted before one is given, and not at all without lease reads", async () => {
+    await renewVoteHold(file, 0);
+    expect(existsSync(file)).to.equal(false);
+    await renewVoteHold(file, 1000);
+    expect(await readFile(file, "utf8")).to.equal("1000\n");
+  });
+
+  it("is waited out by a process that gives another or none, and not by one that gives the same", async () => {
+    await writeFile(file, "300\n");
+    const clock = useFakeClock();
+    await renewVoteHold(file, 300);
+    for (const [before, next] of [
+      [300, 200],
+      [200, 0],
+    ] as const) {
+      const renewed = renewVoteHold(file, next);
+      await untilTrue("the wait begins", () => clock.countTimers() === 1);
+      clock.tick(before - 1);
+      expect(clock.countTimers(), "it still waits").to.equal(1);
+      expect(await Promise.race([renewed, readFile(file, "utf8")])).to.equal(`${before}\n`);
+      clock.tick(1);
+      await renewed;
+    }
+    expect(existsSync(file)).to.equal(false);
+  });
+
+  it("that cannot be read is not taken for none", async () => {
+    await writeFile(file, "soon\n");
+    const failure = await renewVoteHold(file, 1000).catch((cause: unknown) => cause);
+    expect(failure).to.be.instanceOf(StorageError);
+  });
+});

@@ -1,0 +1,77 @@
+import { expect } from "chai";
+import fc from "fast-check";
+import { describe, it } from "mocha";
+import { isAllowed, outside, type Rights } from "../../../src/kv/permission.ts";
+import type { KeyRange } from "../../../src/kv/transaction.ts";
+
+/** All strings of three letters up to length 3, in order, with the ends of the alphabet among them. */
+const letters = [0x00, 0x61, 0xff];
+const keys = [1, 2, 3]
+  .flatMap((length) => wordsOf(length))
+  .sort((one, other) => Buffer.compare(Buffer.from(one), Buffer.from(other)));
+
+function wordsOf(length: number): number[][] {
+  if (length === 0) return [[]];
+  return wordsOf(length - 1).flatMap((word) => letters.map((letter) => [...word, letter]));
+}
+
+function rightsTo(read: readonly Uint8Array[]): Rights {
+  return { read, write: [], observe: false, admin: false };
+}
+
+const word = fc.array(fc.constantFrom(...letters), { maxLength: 2 }).map((each) => Uint8Array.from(each));
+const range: fc.Arbitrary<KeyRange> = fc.record({ from: word, to: fc.option(word) });
+
+function isWithin(key: readonly number[], { from, to }: KeyRange): boolean {
+  const bytes = Uint8Array.from(key);
+  return Buffer.compare(bytes, from) >= 0 && (to === null || Buffer.compare(bytes, to) < 0);
+}
+
+describe("the right to a range", () => {
+  it("is there when every key that can be in it has one of the prefixes, and else never", () => {
+    fc.assert(
+      fc.property(fc.array(word, { minLength: 1, maxLength: 5 }), range, (prefixes, asked) => {
+        const inside = keys.filter((key) => isWithin(key, asked));
+        const isEach = inside.every((key) =>
+          prefixes.some((prefix) => prefix.every((letter, at) => key[at] === letter)),
+        );
+        const allowed = isAllowed({ kind: "read", range: asked }, rightsTo(prefixes));
+        // Between two of these keys there are others, so a range may be refused for a key that is not among them.
+        if (allowed) expect(isEach).to.equal(true);
+        const isOne = prefixes.some((prefix) => isWhole(prefix, asked));
+        if (isOne) expect(allowed).to.equal(true);
+      }),
+      { numRuns: 3000 },
+    );
+  });
+
+  it("joins prefixes that lie side by side", () => {
+    const prefixes = ["a", "b", "c"].map((each) => Buffer.from(each));
+    const whole = { from: Buffer.from("a1"), to: Buffer.from("d") };
+    expect(isAllowed({ kind: "read", range: whole }, rightsTo(prefixes))).to.equal(true);
+    const gap = prefixes.filter((_, at) => at !== 1);
+    expect(isAllowed({ kind: "read", range: whole }, rightsTo(gap))).to.equal(false);
+    expect(isAllowed({ kind: "read", range: { ...whole, to: null } }, rightsTo(prefixes))).to.equal(false);
+  });
+});
+
+describe("what lies outside of prefixes", () => {
+  it("is every key that has none of them, once and in order", () => {
+    fc.assert(
+      fc.property(fc.array(word, { maxLength: 5 }), (prefixes) => {
+        const gaps = outside(prefixes);
+        for (const key of keys) {
+          const isInside = prefixes.some((prefix) => prefix.every((letter, at) => key[at] === letter));
+          expect(gaps.filter((gap) => isWithin(key, gap)).length, String(key)).to.equal(isInside ? 0 : 1);
+        }
+      }),
+      { numRuns: 3000 },
+    );
+  });
+});
+
+/** Whether both ends have the prefix, and with them all in between. */
+function isWhole(prefix: Uint8Array, { from, to }: KeyRange): boolean {
+  const has = (bytes: Uint8Array): boolean => prefix.every((letter, at) => bytes[at] === letter);
+  return prefix.length === 0 || (has(from) && to !== null && has(to));
+}

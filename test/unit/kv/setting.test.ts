@@ -1,0 +1,61 @@
+import { crc32 } from "node:zlib";
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { machineLimits } from "../../../src/kv/limits.ts";
+import type { Result } from "../../../src/kv/result.ts";
+import { rowPrefixes } from "../../../src/kv/rows/keys.ts";
+import { readSettings, type SettingSpace } from "../../../src/kv/setting.ts";
+import { bytes, command, Rows, text } from "./support.ts";
+
+function change(rows: Rows, name: string, value: string | null, space: SettingSpace = "caches"): Result | undefined {
+  const setting = { space, name: bytes(name), value: value === null ? null : bytes(value), expected: "any" } as const;
+  return rows.apply([command({ kind: "setting", ...setting })]).results[0]?.result;
+}
+
+function namesIn(rows: Rows): string[] {
+  return readSettings(rows, crc32).map(({ space, name }) => `${space} ${text(name)}`);
+}
+
+const full = { kind: "settingRefused", reason: "full" };
+const made = { kind: "settingChanged", existed: false };
+
+describe("settings of the cluster", () => {
+  it("take no revision, and are listed by kind and name", () => {
+    const rows = new Rows();
+    for (const name of ["b", "a", "ab"]) expect(change(rows, name, "1")).to.deep.equal(made);
+    change(rows, "a", "1", "tokens");
+    expect(rows.meta.revision).to.equal(0);
+    expect(namesIn(rows)).to.deep.equal(["tokens a", "caches a", "caches ab", "caches b"]);
+    expect(change(rows, "ab", null)).to.deep.equal({ kind: "settingChanged", existed: true });
+    expect(namesIn(rows)).to.deep.equal(["tokens a", "caches a", "caches b"]);
+  });
+
+  it("are bounded in number, each kind by itself, and can always be made smaller or deleted", () => {
+    const rows = new Rows({ ...machineLimits, settingsMax: 2 });
+    change(rows, "a", "1");
+    change(rows, "b", "1");
+    expect(change(rows, "c", "1")).to.deep.equal(full);
+    expect(change(rows, "c", "1", "tokens")).to.deep.equal(made);
+    expect(change(rows, "a", "12")).to.deep.equal({ kind: "settingChanged", existed: true });
+    change(rows, "b", null);
+    expect(change(rows, "c", "1")).to.deep.equal(made);
+  });
+
+  it("are bounded in bytes", () => {
+    const rows = new Rows({ ...machineLimits, settingsBytesMax: 10 });
+    expect(change(rows, "a", "12345")).to.deep.equal(made);
+    expect(change(rows, "b", "12345")).to.deep.equal(full);
+    expect(change(rows, "a", "1234567890")).to.deep.equal(full);
+    change(rows, "a", "1234");
+    expect(change(rows, "b", "1234")).to.deep.equal(made);
+  });
+
+  it("are noticed when a bit of them has flipped", () => {
+    for (const prefix of [rowPrefixes.setting, rowPrefixes.settingNames]) {
+      const rows = new Rows();
+      change(rows, "a", "1");
+      for (const { key, value } of rows.rows.values()) if (key[0] === prefix) value[value.byteLength - 1] = 0xff;
+      expect(() => readSettings(rows, crc32)).to.throw("the checksum of a setting is wrong");
+    }
+  });
+});

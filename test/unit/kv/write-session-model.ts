@@ -1,0 +1,61 @@
+/**
+ * @module
+ * What write sessions ought to do, in the plainest words: every outcome in a map, until its client awaits it no more.
+ */
+
+import type { SessionPlace } from "../../../src/kv/command.ts";
+
+/** What a command was answered with, in plain values. */
+export interface ModelOutcome {
+  readonly result: Readonly<Record<string, unknown>>;
+  readonly revision: number;
+}
+
+interface ModelWriteSession {
+  awaited: number;
+  time: number;
+  readonly outcomes: Map<number, ModelOutcome & { readonly hash: string }>;
+}
+
+const lookedAtPerOpening = 4;
+
+export class WriteSessionModel {
+  readonly sessions: Map<string, ModelWriteSession> = new Map();
+  readonly #ageMin: number;
+  #queue: string[] = [];
+
+  constructor(ageMin: number) {
+    this.#ageMin = ageMin;
+  }
+
+  open(name: string, time: number): void {
+    if (this.sessions.has(name)) return;
+    const lookedAt = this.#queue.splice(0, lookedAtPerOpening);
+    for (const each of lookedAt) {
+      if ((this.sessions.get(each)?.time ?? 0) > time - this.#ageMin) this.#queue.push(each);
+      else this.sessions.delete(each);
+    }
+    this.#queue.push(name);
+    this.sessions.set(name, { awaited: 1, time, outcomes: new Map() });
+  }
+
+  /** What the write is told. `refuse` is asked about one that was not executed before, and leaves no trace when it refuses. */
+  write(
+    { name, hash, place }: { readonly name: string; readonly hash: string; readonly place: SessionPlace },
+    time: number,
+    { refuse, execute }: { readonly refuse: () => ModelOutcome | null; readonly execute: () => ModelOutcome },
+  ): ModelOutcome | "mismatch" | "forgotten" {
+    const session = this.sessions.get(name);
+    if (session === undefined || place.number < session.awaited) return "forgotten";
+    const known = session.outcomes.get(place.number);
+    if (known !== undefined && known.hash !== hash) return "mismatch";
+    const refusal = known === undefined ? refuse() : null;
+    if (refusal !== null) return refusal;
+    session.time = time;
+    session.awaited = Math.max(session.awaited, place.awaited);
+    const outcome = known ?? execute();
+    session.outcomes.set(place.number, { hash, ...outcome });
+    for (const number of session.outcomes.keys()) if (number < session.awaited) session.outcomes.delete(number);
+    return known === undefined ? outcome : { result: known.result, revision: known.revision };
+  }
+}

@@ -1,0 +1,164 @@
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { levelOf } from "../../../../src/raft/members/configuration.ts";
+import type { Message } from "../../../../src/raft/message.ts";
+import type { ConfigurationStep } from "../../../../src/raft/types.ts";
+import { CoreCluster } from "../../../support/core-cluster.ts";
+import { type CoreNode, firstLevelOf, memberOf } from "../../../support/core-node.ts";
+
+type Levels = Readonly<Record<"a" | "b" | "c", number>>;
+
+/** Voters a and b and learner c, each of a release that reads up to its level. */
+function clusterOf(levels: Levels): CoreCluster {
+  const cluster = new CoreCluster(["a", "b", "c"], {}, firstLevelOf(["a", "b"], ["c"]));
+  for (const node of cluster.nodes) startAs(node, levels[node.id as keyof Levels]);
+  return cluster;
+}
+
+/** The next process of the node is of another release. */
+function startAs(node: CoreNode, levelMax: number): void {
+  node.crash();
+  node.options = { ...node.options, levelMax };
+  node.restart();
+}
+
+function change(cluster: CoreCluster, step: ConfigurationStep): void {
+  cluster.change("a", { steps: [step], transition: "auto" });
+  cluster.settle();
+}
+
+function levelsIn({ nodes }: CoreCluster): number[] {
+  return nodes.map(({ state }) => levelOf(state.configuration));
+}
+
+function isRaise(message: Message): boolean {
+  if (message.kind !== "appendEntriesRequest") return false;
+  return message.entries.some((entry) => entry.kind === "configuration" && entry.change.level !== undefined);
+}
+
+describe("the cluster's level", () => {
+  it("is raised to what all members read, learners too, and everybody learns it by the log", () => {
+    const cluster = clusterOf({ a: 4, b: 4, c: 3 });
+    cluster.elect("a");
+    cluster.tick(3);
+    expect(levelsIn(cluster)).to.deep.equal([3, 3, 3]);
+    expect(cluster.node("b").state.configuration.voters, "no member changes with it").to.deep.equal(["a", "b"]);
+  });
+
+  it("stays while a member reads only the first, and writes nothing that names it", () => {
+    const cluster = clusterOf({ a: 4, b: 4, c: 1 });
+    cluster.elect("a");
+    cluster.tick(30);
+    for (const { state, disk } of cluster.nodes) {
+      expect(state.configuration).not.to.have.property("level");
+      expect(disk.entries.filter(({ kind }) => kind === "configuration")).to.deep.equal([]);
+    }
+  });
+
+  it("stays while a member is away, without any other change waiting for it, and is raised when that is back", () => {
+    const cluster = clusterOf({ a: 2, b: 2, c: 2 });
+    cluster.node("c").crash();
+    const a = cluster.elect("a");
+    cluster.tick(30);
+    expect(levelOf(a.state.configuration)).to.equal(1);
+    expect(a.disk.entries, "the leader's first alone").to.have.lengthOf(1);
+    const d = { kind: "addLearner", nodeId: "d", member: memberOf("d", "learner") } as const;
+    change(cluster, d);
+    change(cluster, { kind: "remove", nodeId: "d" });
+    expect(a.state.configuration.learners).to.deep.equal(["c"]);
+    cluster.node("c").restart();
+    cluster.tick(3);
+    expect(levelsIn(cluster)).to.deep.equal([2, 2, 2]);
+  });
+
+  it("is not raised on the word of a newer release that has gone from a member", () => {
+    const cluster = clusterOf({ a: 2, b: 1, c: 2 });
+    const a = cluster.elect("a");
+    cluster.tick(3);
+    startAs(cluster.node("c"), 1);
+    cluster.tick(3);
+    startAs(cluster.node("b"), 2);
+    cluster.tick(3);
+    expect(a.state.role).to.equal("leader");
+    expect(levelsIn(cluster)).to.deep.equal([1, 1, 1]);
+  });
+
+  it("is not raised on the word of a data directory that was replaced", () => {
+    const cluster = clusterOf({ a: 2, b: 1, c: 2 });
+    // Of c the leader hears nothing but what the test says.
+    cluster.loses = ({ from }) => from === "c";
+    const a = cluster.elect("a");
+    const says = (incarnation: string) => {
+      const message = {
+        kind: "heartbeatResponse",
+        from: "c",
+        to: "a",
+        term: a.state.currentTerm,
+        readRound: 0,
+      } as const;
+      a.step({ kind: "receive", message, incarnation, levelMax: 2 });
+    };
+    says("c");
+    change(cluster, { kind: "remove", nodeId: "c" });
+    change(cluster, { kind: "addLearner", nodeId: "c", member: { ...memberOf("c", "learner"), incarnation: "c2" } });
+    says("c");
+    startAs(cluster.node("b"), 2);
+    cluster.tick(3);
+    expect(levelOf(a.state.configuration)).to.equal(1);
+    says("c2");
+    cluster.tick(3);
+    expect(levelOf(a.state.configuration)).to.equal(2);
+  });
+
+  it("is raised by the next leader when the first fell with its raise", () => {
+    const cluster = clusterOf({ a: 2, b: 2, c: 2 });
+    cluster.loses = isRaise;
+    cluster.elect("a");
+    cluster.tick(3);
+    expect(levelsIn(cluster)).to.deep.equal([1, 1, 1]);
+    cluster.node("a").crash();
+    cluster.loses = () => false;
+    // A vote of two is missing until a is back, whose log holds the raise.
+    cluster.node("a").restart();
+    cluster.tick(40);
+    expect(levelsIn(cluster)).to.deep.equal([2, 2, 2]);
+  });
+
+  it("reaches no node that went back to an older release while it was raised", () => {
+    const cluster = clusterOf({ a: 2, b: 2, c: 2 });
+    cluster.loses = (message) => message.to === "c" && isRaise(message);
+    cluster.elect("a");
+    cluster.tick(3);
+    const c = cluster.node("c");
+    startAs(c, 1);
+    cluster.loses = () => false;
+    cluster.tick(10);
+    expect(levelsIn(cluster)).to.deep.equal([2, 2, 1]);
+    expect(c.disk.entries.filter(({ kind }) => kind === "configuration")).to.deep.equal([]);
+    startAs(c, 2);
+    cluster.tick(10);
+    expect(levelsIn(cluster)).to.deep.equal([2, 2, 2]);
+  });
+
+  it("is kept when members change, and never lowered", () => {
+    const cluster = clusterOf({ a: 4, b: 4, c: 4 });
+    const a = cluster.elect("a");
+    cluster.tick(3);
+    change(cluster, { kind: "remove", nodeId: "c" });
+    expect(levelOf(a.state.configuration)).to.equal(4);
+    for (const id of ["a", "b"]) startAs(cluster.node(id), 5);
+    cluster.elect("b");
+    cluster.tick(3);
+    expect(levelOf(a.state.configuration)).to.equal(5);
+  });
+
+  it("is raised by leaders alone: a proposal that names one is refused", () => {
+    const cluster = clusterOf({ a: 2, b: 2, c: 1 });
+    const a = cluster.elect("a");
+    const change = { steps: [], transition: "auto", level: 2 } as const;
+    a.step({ kind: "propose", proposalId: 7, proposal: { kind: "configuration", change } });
+    cluster.settle();
+    expect(a.proposals.refused).to.deep.equal([{ proposalId: 7, reason: "invalidConfiguration" }]);
+    expect(levelsIn(cluster)).to.deep.equal([1, 1, 1]);
+  });
+});

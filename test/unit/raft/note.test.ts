@@ -1,0 +1,203 @@
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import type { Message } from "../../../src/raft/message.ts";
+import { levelMax } from "../../../src/storage/format/level.ts";
+import { CoreCluster } from "../../support/core-cluster.ts";
+import { type CoreNode, compactsAll, configurationOf } from "../../support/core-node.ts";
+import { clusterOf, noticeTicks, restart, write } from "../../support/witnesses.ts";
+import { setBack } from "./rollback/support.ts";
+
+/** What the node says of itself in this turn. */
+function notesOf(cluster: CoreCluster, id: string): readonly string[] {
+  return cluster.turn(cluster.node(id)).notes;
+}
+
+/** Fills with all that the node says of itself from now on. */
+function listenTo(node: CoreNode): readonly string[] {
+  const said: string[] = [];
+  const collect = node.collect.bind(node);
+  node.collect = () => {
+    const effects = collect();
+    said.push(...effects.notes);
+    return effects;
+  };
+  return said;
+}
+
+describe("the notes of a node", () => {
+  it("say why it refuses a vote, and where both logs end", () => {
+    const cluster = new CoreCluster(["a", "b", "c"]);
+    cluster.elect("a");
+    cluster.isolate("c");
+    cluster.propose("a", "x");
+    cluster.settle();
+    const request = { from: "c", to: "b", lastLogIndex: 1, lastLogTerm: 1, committed: { index: 1, term: 1 } } as const;
+    const term = cluster.node("b").state.currentTerm + 1;
+    cluster.node("b").step({
+      kind: "receive",
+      message: { kind: "requestVoteRequest", term, leadershipTransfer: true, ...request },
+      incarnation: "c",
+      levelMax,
+    });
+    const { lastIndex } = cluster.node("b").state.log;
+    expect(notesOf(cluster, "b")).to.deep.equal([
+      `refuses c a vote for term ${term}: its own log, or one that it has acknowledged, goes further; ` +
+        `that log ends at 1 of term 1, this one at ${lastIndex} of term ${term - 1}`,
+    ]);
+  });
+
+  for (const [kind, what] of [
+    ["preVoteRequest", "pre-vote"],
+    ["requestVoteRequest", "vote"],
+  ] as const) {
+    it(`say why it refuses a ${what} of an earlier term, or of a later one beside a leader`, () => {
+      const cluster = new CoreCluster(["a", "b", "c"]);
+      cluster.elect("a");
+      const { currentTerm, log } = cluster.node("b").state;
+      const request = { from: "c", to: "b", lastLogIndex: 1, lastLogTerm: 1, committed: { index: 1, term: 1 } };
+      for (const term of [currentTerm - 1, currentTerm + 1]) {
+        const message = { kind, term, leadershipTransfer: false, ...request };
+        cluster.node("b").step({ kind: "receive", message, incarnation: "c", levelMax });
+      }
+      const ends = `that log ends at 1 of term 1, this one at ${log.lastIndex} of term ${currentTerm}`;
+      expect(notesOf(cluster, "b")).to.deep.equal([
+        `refuses c a ${what} for term ${currentTerm - 1}: it is in term ${currentTerm}; ${ends}`,
+        `refuses c a ${what} for term ${currentTerm + 1}: it believes that a leads; ${ends}`,
+      ]);
+    });
+  }
+
+  it("say why it campaigns no more", () => {
+    const cluster = new CoreCluster(["a", "b", "c"]);
+    cluster.elect("a");
+    cluster.isolate("c");
+    const c = cluster.node("c");
+    const { currentTerm, log } = c.state;
+    const heartbeat = { kind: "heartbeatRequest", from: "a", to: "c", leaderCommit: 0, readRound: 0 } as const;
+    const ends = { lastLogIndex: log.lastIndex, lastLogTerm: currentTerm, committed: { index: 1, term: 1 } };
+    const messages: readonly Message[] = [
+      { kind: "preVoteRequest", from: "b", to: "c", term: currentTerm + 1, ...ends },
+      { ...heartbeat, term: currentTerm },
+      { ...heartbeat, term: currentTerm + 1 },
+    ];
+    const said = messages.flatMap((message) => {
+      for (let tick = 0; tick < 40 && c.state.role === "follower"; tick += 1) c.step({ kind: "tick" });
+      notesOf(cluster, "c");
+      c.step({ kind: "receive", message, incarnation: message.from, levelMax });
+      return notesOf(cluster, "c");
+    });
+    expect(said).to.deep.equal([
+      "campaigns no more: b asks at the same time, and goes first",
+      `campaigns no more: a leads term ${currentTerm}`,
+      `campaigns no more: a speaks of term ${currentTerm + 1}`,
+    ]);
+  });
+
+  it("say that it campaigns, and why it leads no more", () => {
+    const cluster = new CoreCluster(["a", "b", "c"]);
+    cluster.elect("a");
+    cluster.isolate("a");
+    const said: string[] = [];
+    for (let tick = 0; tick < 40; tick += 1) {
+      for (const id of ["a", "b", "c"]) {
+        cluster.node(id).step({ kind: "tick" });
+        said.push(...notesOf(cluster, id).map((text) => `${id} ${text}`));
+      }
+      cluster.settle();
+    }
+    expect(said).to.include("a leads no more: no quorum was heard for 10 ticks");
+    expect(
+      said.some((text) => /^[bc] hears no leader, and asks who would vote for it in term \d+$/.test(text)),
+    ).to.equal(true);
+  });
+});
+
+describe("the notes of a node that does not campaign", () => {
+  it("say why, once each time that the leader falls silent", () => {
+    const cluster = new CoreCluster(["a", "b"], {}, configurationOf(["a"], ["b"]));
+    cluster.elect("a");
+    const said = listenTo(cluster.node("b"));
+    const line = "hears no leader, and does not campaign: it is no voter";
+    for (const expected of [[line], [line, line]]) {
+      cluster.isolate("b");
+      cluster.tick(60);
+      cluster.heal();
+      cluster.tick(5);
+      expect(said).to.deep.equal(expected);
+    }
+  });
+
+  it("say that it has given its word for a lease", () => {
+    const cluster = new CoreCluster(["a", "b", "c"], { voteHoldMs: 1000 });
+    cluster.tick(40);
+    const follower = cluster.nodes.find(({ state }) => state.role === "follower");
+    if (follower === undefined) throw new Error("nobody follows");
+    // Its clock stands still.
+    for (let tick = 0; tick < 40; tick += 1) follower.step({ kind: "tick" });
+    expect(notesOf(cluster, follower.id)).to.deep.equal([
+      "hears no leader, and does not campaign: a leader's lease may still rest on its word",
+    ]);
+  });
+
+  it("say why it does not take over when the leader asks it to", () => {
+    const cluster = new CoreCluster(["a", "b", "c"], {}, configurationOf(["a", "b"], ["c"]));
+    const term = cluster.elect("a").state.currentTerm;
+    cluster.node("b").step({ kind: "campaign" });
+    notesOf(cluster, "b");
+    const said = ["b", "c"].flatMap((to) => {
+      cluster.deliver({ kind: "timeoutNowRequest", from: "a", to, term });
+      return notesOf(cluster, to);
+    });
+    expect(said).to.deep.equal([
+      "does not take over from a: it campaigns already",
+      "does not take over from a: it is no voter",
+    ]);
+  });
+});
+
+describe("the notes about a log that lacks entries", () => {
+  it("say why a snapshot is sent, and why a probe follows it", () => {
+    const cluster = new CoreCluster(["a", "b", "c"], compactsAll);
+    cluster.isolate("c");
+    const a = cluster.elect("a");
+    for (const text of ["x", "y"]) write(cluster, text);
+    a.snapshot();
+    const said = listenTo(a);
+    cluster.heal();
+    cluster.tick(5);
+    expect(said).to.deep.equal([
+      "sends c the snapshot up to 3: it needs entry 1, and this log is compacted up to 3",
+      "probes the log of c: the snapshot has arrived",
+    ]);
+  });
+
+  it("say that a member is probed because it has started anew", () => {
+    const cluster = clusterOf();
+    const said = listenTo(cluster.node("a"));
+    restart(cluster, "c");
+    cluster.tick(5);
+    expect(said).to.deep.equal(["probes the log of c: it has started anew, and may no longer hold entry 2"]);
+  });
+
+  it("say once who remembers more of a disk that was set back", () => {
+    const cluster = clusterOf();
+    const c = setBack(cluster, "c", () => {
+      write(cluster, "new");
+      cluster.tick(noticeTicks);
+    });
+    const said = listenTo(c);
+    restart(cluster, "c");
+    cluster.tick(5);
+    expect(said).to.deep.equal([
+      "votes and acknowledges no more: a remembers more of this disk; this log ends at 2 of term 1",
+    ]);
+  });
+
+  it("say that the only voter leads no more because another one leads", () => {
+    const cluster = clusterOf(["a"]);
+    cluster.deliver({ kind: "heartbeatRequest", from: "b", to: "a", term: 2, leaderCommit: 0, readRound: 0 });
+    expect(notesOf(cluster, "a")).to.deep.equal([
+      "leads no more: b contradicts what is committed here; this log ends at 2 of term 1",
+    ]);
+  });
+});

@@ -1,0 +1,224 @@
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { awaitedVoters, isBeyondForgiving } from "../../../../src/raft/rollback/awaited.ts";
+import {
+  clusterOf,
+  clusterWithUnnamed,
+  copyOf,
+  ids,
+  isAsking,
+  noticeTicks,
+  restart,
+  write,
+} from "../../../support/witnesses.ts";
+import { crashAll, expectEverywhere, setBack } from "./support.ts";
+
+describe("a node that starts", () => {
+  it("votes and acknowledges only once a quorum, itself included, has answered", () => {
+    const cluster = clusterOf();
+    const c = cluster.node("c");
+    c.crash();
+    cluster.isolate("c");
+    restart(cluster, "c");
+    const { currentTerm: term } = c.state;
+    const request = { term: term + 1, lastLogIndex: 99, lastLogTerm: term, committed: { index: 0, term: 0 } };
+    c.step({ kind: "receive", message: { kind: "preVoteRequest", from: "b", to: "c", ...request } });
+    expect(c.collect().messages.map(({ kind }) => kind)).not.to.include("preVoteResponse");
+    expect(isAsking(c)).to.equal(true);
+    cluster.heal();
+    cluster.tick(1);
+    expect(isAsking(c)).to.equal(false);
+    write(cluster, "new");
+    cluster.tick(1);
+    expect(c.commands).to.deep.equal(["old", "new"]);
+  });
+
+  it("asks nobody when it is alone, or when its cluster has older nodes", () => {
+    const alone = clusterOf(["a"]);
+    alone.node("a").crash();
+    restart(alone, "a");
+    alone.tick(1);
+    expect(alone.leaders).to.have.length(1);
+    const older = clusterOf(ids, 1);
+    older.node("c").crash();
+    let asked = 0;
+    older.loses = ({ kind }) => kind.startsWith("witness") && (asked += 1) > 0;
+    restart(older, "c");
+    older.tick(2 * noticeTicks);
+    expect(asked).to.equal(0);
+    expect(isAsking(older.node("c"))).to.equal(false);
+  });
+
+  it("goes on at once after a crash, whatever the others remember", () => {
+    const cluster = clusterOf();
+    cluster.tick(noticeTicks);
+    crashAll(cluster);
+    restart(cluster, ...ids);
+    expect(cluster.nodes.map(isAsking)).to.deep.equal([false, false, false]);
+    cluster.tick(25);
+    expect(cluster.leaders).to.have.length(1);
+  });
+});
+
+describe("a node whose disk was set back", () => {
+  it("is found out by the leader, and gets back what it had, without a new term", () => {
+    const cluster = clusterOf();
+    const c = setBack(cluster, "c", () => write(cluster, "new"));
+    let told = 0;
+    cluster.loses = (message) => message.kind === "witnessRequest" && message.isSetBack && (told += 1) === 0;
+    restart(cluster, "c");
+    cluster.tick(3);
+    expect(told, "it says so to both, twice").to.equal(4);
+    expect(isAsking(c)).to.equal(false);
+    expect(c.commands).to.deep.equal(["old", "new"]);
+    expect(cluster.leaders.map(({ id }) => id)).to.deep.equal(["a"]);
+    expect(c.state.floor, "it holds all again").to.equal(null);
+  });
+
+  it("costs nothing that was acknowledged when the leader is gone and the third node is behind", () => {
+    const cluster = clusterOf();
+    setBack(cluster, "c", () => {
+      write(cluster, "known to b");
+      cluster.tick(noticeTicks);
+      cluster.node("b").crash();
+      write(cluster, "on a and c alone");
+    });
+    crashAll(cluster);
+    restart(cluster, "b", "c");
+    cluster.tick(60);
+    expect(cluster.leaders.length).to.equal(0);
+    restart(cluster, "a");
+    cluster.tick(40);
+    expect(cluster.leaders).to.have.length(1);
+    expectEverywhere(cluster, ["old", "known to b", "on a and c alone"]);
+  });
+
+  it("votes for no log that lacks what another voter holds, until it holds that itself", () => {
+    const cluster = clusterOf();
+    const a = cluster.node("a");
+    const c = setBack(cluster, "c", () => {
+      cluster.isolate("b");
+      write(cluster, "on a and c alone");
+    });
+    // Every voter answers, but the leader says no more.
+    cluster.loses = ({ kind, from }) => from === "a" && !kind.startsWith("witness");
+    restart(cluster, "c");
+    cluster.tick(2);
+    expect(isAsking(c)).to.equal(false);
+    expect(c.state.floor).to.deep.equal({ term: a.state.currentTerm, index: a.state.log.lastIndex });
+    a.crash();
+    cluster.tick(60);
+    expect(cluster.leaders.length, "neither b nor c may lead").to.equal(0);
+    c.crash();
+    restart(cluster, "c");
+    cluster.tick(60);
+    expect(cluster.leaders.length, "also after another start").to.equal(0);
+    cluster.heal();
+    restart(cluster, "a");
+    cluster.tick(40);
+    expectEverywhere(cluster, ["old", "on a and c alone"]);
+  });
+
+  it("is noticed by its starts when nothing was written since", () => {
+    const cluster = clusterOf();
+    const c = setBack(cluster, "c", () => restart(cluster, "c"));
+    restart(cluster, "c");
+    expect(c.state.inquiry?.setBack).not.to.equal(null);
+    cluster.tick(2);
+    expect(isAsking(c)).to.equal(false);
+    c.crash();
+    restart(cluster, "c");
+    expect(isAsking(c), "its next start is one like any other").to.equal(false);
+  });
+
+  it("is noticed by them also when the copy was started often before it was heard", () => {
+    const cluster = clusterOf();
+    const c = setBack(cluster, "c", () => restart(cluster, "c"));
+    cluster.isolate("c");
+    for (let starts = 0; starts < 4; starts += 1) {
+      restart(cluster, "c");
+      c.crash();
+    }
+    cluster.heal();
+    restart(cluster, "c");
+    expect(c.state.inquiry?.setBack ?? null).not.to.equal(null);
+  });
+
+  it("goes on without a hand when all were set back, each to another time", () => {
+    const cluster = clusterOf();
+    const copies = cluster.nodes.map((node, at) => {
+      write(cluster, `before the copy ${at + 1}`);
+      cluster.tick(noticeTicks);
+      return copyOf(node);
+    });
+    write(cluster, "in no copy");
+    crashAll(cluster);
+    cluster.nodes.forEach((node, at) => Object.assign(node, { disk: copies[at] }));
+    restart(cluster, ...ids);
+    cluster.tick(60);
+    expect(cluster.leaders).to.have.length(1);
+    const longest = ["old", "before the copy 1", "before the copy 2", "before the copy 3"];
+    expectEverywhere(cluster, longest);
+  });
+
+  it("notices it while it runs, when a leader counts on more than it holds", () => {
+    const cluster = clusterOf();
+    const c = setBack(cluster, "c", () => write(cluster, "new"));
+    // The one who knows says nothing while the other makes a quorum.
+    cluster.loses = ({ from }) => from === "a";
+    restart(cluster, "c");
+    expect(isAsking(c)).to.equal(false);
+    cluster.heal();
+    cluster.tick(5);
+    expect(isAsking(c)).to.equal(false);
+    expect(c.commands).to.deep.equal(["old", "new"]);
+  });
+
+  it("is noticed also if the configuration did not name its directory at first", () => {
+    const cluster = clusterWithUnnamed("c");
+    cluster.elect("a");
+    cluster.tick(2);
+    const c = setBack(cluster, "c", () => {
+      write(cluster, "new");
+      cluster.tick(noticeTicks);
+    });
+    cluster.node("a").crash();
+    restart(cluster, "c");
+    expect(c.state.inquiry?.setBack?.by).to.equal("b");
+  });
+
+  it("takes the answer of a voter whose directory the configuration does not name yet", () => {
+    const cluster = clusterWithUnnamed("b");
+    cluster.loses = ({ kind, to }) => to === "b" && !kind.startsWith("witness");
+    cluster.elect("a");
+    const c = setBack(cluster, "c", () => write(cluster, "new"));
+    cluster.node("b").crash();
+    restart(cluster, "c");
+    cluster.tick(3);
+    expect(awaitedVoters(c.state), "it is waited for like any other").to.equal("b");
+    restart(cluster, "b");
+    cluster.tick(3);
+    expect(c.state.configuration.members["b"]?.incarnation).to.equal("");
+    expect(isAsking(c)).to.equal(false);
+    expect(c.commands).to.deep.equal(["new"]);
+  });
+
+  it("is refilled when a voter stays away, but only if the others can do without it", () => {
+    const cluster = clusterOf(["a", "b", "c", "d", "e"]);
+    const c = setBack(cluster, "c", () => write(cluster, "new"));
+    cluster.node("e").crash();
+    restart(cluster, "c");
+    cluster.tick(90);
+    expect(isBeyondForgiving(c.state), "it may come back").to.equal(false);
+    cluster.tick(20);
+    expect(isBeyondForgiving(c.state)).to.equal(true);
+
+    const few = clusterOf();
+    const other = setBack(few, "c", () => write(few, "new"));
+    few.node("b").crash();
+    restart(few, "c");
+    few.tick(200);
+    expect(isAsking(other)).to.equal(true);
+    expect(isBeyondForgiving(other.state)).to.equal(false);
+  });
+});

@@ -1,0 +1,365 @@
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import type { Message } from "../../../../src/raft/message.ts";
+import { awaitedVoters, isBeyondForgiving } from "../../../../src/raft/rollback/awaited.ts";
+import { levelMax } from "../../../../src/storage/format/level.ts";
+import type { CoreCluster } from "../../../support/core-cluster.ts";
+import type { CoreNode } from "../../../support/core-node.ts";
+import { clusterOf, copyOf, ids, isAsking, noticeTicks, restart, write } from "../../../support/witnesses.ts";
+import { addVoter, crashAll, expectEverywhere, runAs, setBack } from "./support.ts";
+
+/** The disk of c was set back, and only a replaced process runs, under the id of b. `own` is the disk of the real b. */
+function besideReplacedProcess(): { cluster: CoreCluster; b: CoreNode; c: CoreNode; own: CoreNode["disk"] } {
+  const cluster = clusterOf();
+  const b = cluster.node("b");
+  const old = copyOf(b);
+  write(cluster, "after the old process has left");
+  const c = setBack(cluster, "c", () => {
+    write(cluster, "new");
+    cluster.tick(noticeTicks);
+  });
+  crashAll(cluster);
+  const own = b.disk;
+  runAs(b, "replaced", old);
+  return { cluster, b, c, own };
+}
+
+/** The leader a is cut off with entries of its own; then it hears that another one leads, and gets none of its entries. */
+function replaceLeader(cluster: CoreCluster): CoreNode {
+  cluster.isolate("a");
+  for (const text of ["x", "y", "z"]) write(cluster, text);
+  cluster.tick(40);
+  cluster.loses = ({ kind, to }) => to === "a" && kind === "appendEntriesRequest";
+  cluster.tick(2);
+  const [leader] = cluster.leaders;
+  if (leader === undefined || leader.id === "a") throw new Error("no other node leads");
+  expect(cluster.node("a").state.currentTerm).to.equal(leader.state.currentTerm);
+  return leader;
+}
+
+describe("a disk that was set back, while others are late, away or replaced", () => {
+  it("is found out by one whose answer comes after those of a quorum", () => {
+    const cluster = clusterOf();
+    const c = setBack(cluster, "c", () => {
+      cluster.isolate("b");
+      write(cluster, "on a and c alone");
+      cluster.tick(noticeTicks);
+    });
+    crashAll(cluster);
+    cluster.heal();
+    restart(cluster, "b", "c");
+    expect(isAsking(c), "b knows of nothing").to.equal(false);
+    restart(cluster, "a");
+    cluster.tick(2);
+    cluster.node("b").step({ kind: "campaign" });
+    cluster.tick(40);
+    expect(cluster.leaders).to.have.length(1);
+    expectEverywhere(cluster, ["old", "on a and c alone"]);
+  });
+
+  it("holds what was committed by its old acknowledgement after another voter had answered", () => {
+    const cluster = clusterOf();
+    const [a, b] = [cluster.node("a"), cluster.node("b")];
+    const c = setBack(cluster, "c", () => {
+      write(cluster, "known to b");
+      cluster.tick(noticeTicks);
+      // The leader's own disk is slow, and b gets the entry late.
+      a.persist = () => false;
+      cluster.loses = ({ kind, to }) => to === "b" && kind === "appendEntriesRequest";
+      write(cluster, "new");
+    });
+    const isLostToLeader = ({ kind, to }: Message): boolean => to === "a" && kind === "witnessRequest";
+    cluster.loses = (message) =>
+      isLostToLeader(message) || (message.to === "b" && message.kind === "appendEntriesRequest");
+    restart(cluster, "c");
+    cluster.tick(2);
+    expect([...(c.state.inquiry?.answers.keys() ?? [])]).to.deep.equal(["b"]);
+    cluster.loses = isLostToLeader;
+    cluster.tick(2);
+    const all = ["old", "known to b", "new"];
+    expect(b.commands, "the leader counts on what c has forgotten").to.deep.equal(all);
+    a.crash();
+    Reflect.deleteProperty(a, "persist");
+    cluster.heal();
+    restart(cluster, "a");
+    cluster.tick(3);
+    expect(isAsking(c)).to.equal(false);
+    cluster.isolate("b");
+    cluster.tick(60);
+    expect(cluster.leaders.length, "b alone has what was acknowledged").to.equal(0);
+    cluster.heal();
+    cluster.tick(60);
+    expectEverywhere(cluster, all);
+  });
+
+  it("does not wait for voters that were replaced since", () => {
+    const cluster = clusterOf();
+    const { configuration } = cluster.node("a").disk;
+    const c = setBack(cluster, "c", () => {
+      cluster.change("a", { steps: [{ kind: "remove", nodeId: "b" }], transition: "auto" });
+      cluster.settle();
+      cluster.node("b").crash();
+      const d = addVoter(cluster, "d", configuration);
+      write(cluster, "new");
+      cluster.tick(noticeTicks);
+      expect(d.commands).to.deep.equal(["old", "new"]);
+    });
+    restart(cluster, "c");
+    cluster.tick(120);
+    expect(isAsking(c)).to.equal(false);
+    expect(c.commands).to.deep.equal(["old", "new"]);
+  });
+
+  it("waits ten election timeouts for a removed voter that a lagging one still names, and then leads", () => {
+    const cluster = clusterOf();
+    const a = cluster.node("a");
+    const { electionTimeoutTicks } = a.state.options;
+    cluster.loses = ({ kind, to }) => to === "c" && !kind.startsWith("witness");
+    cluster.change("a", { steps: [{ kind: "remove", nodeId: "b" }], transition: "auto" });
+    cluster.settle();
+    cluster.node("b").crash();
+    setBack(cluster, "a", () => restart(cluster, "a"));
+    cluster.heal();
+    restart(cluster, "a");
+    cluster.tick(10 * electionTimeoutTicks - 2);
+    expect(a.state.configuration.voters).to.deep.equal(["a", "c"]);
+    expect(awaitedVoters(a.state)).to.equal("b");
+    expect(cluster.leaders.length).to.equal(0);
+    cluster.tick(3 * electionTimeoutTicks);
+    expect(cluster.leaders.map(({ id }) => id)).to.deep.equal(["a"]);
+    write(cluster, "new");
+    expect(cluster.node("c").commands).to.deep.equal(["old", "new"]);
+  });
+
+  it("is not vouched for by the old process of a replaced member, and asks on until the member answers", () => {
+    const { cluster, b, c, own } = besideReplacedProcess();
+    restart(cluster, "c");
+    cluster.tick(3);
+    expect(isAsking(c), "no member has answered").to.equal(true);
+    runAs(b, "b", own);
+    cluster.tick(2);
+    expect(c.state.inquiry?.setBack?.by).to.equal("b");
+  });
+
+  it("is not refilled on the word of a replaced process: the others could not do without it", () => {
+    const { cluster, c } = besideReplacedProcess();
+    restart(cluster, "a", "c");
+    cluster.tick(120);
+    expect(c.state.inquiry?.answers.get("b")?.incarnation, "its answer is kept").to.equal("replaced");
+    expect(c.state.inquiry?.isForPresent, "the time for waiting is over").to.equal(true);
+    expect(isBeyondForgiving(c.state)).to.equal(false);
+  });
+
+  it("does not wait for ever for a voter that was removed after the others had answered", () => {
+    const cluster = clusterOf();
+    const c = setBack(cluster, "c", () => write(cluster, "new"));
+    cluster.loses = ({ from, to }) => from === "b" && to === "c";
+    restart(cluster, "c");
+    cluster.tick(2);
+    expect(awaitedVoters(c.state)).to.equal("b");
+    cluster.change("a", { steps: [{ kind: "remove", nodeId: "b" }], transition: "auto" });
+    cluster.settle();
+    expect(cluster.node("a").state.configuration.voters, "a needs c from now on").to.deep.equal(["a", "c"]);
+    cluster.node("b").crash();
+    cluster.tick(150);
+    expect(isAsking(c)).to.equal(false);
+    expect(cluster.leaders).to.have.length(1);
+    expect(c.commands).to.deep.equal(["old", "new"]);
+  });
+
+  it("keeps a voter's answer when another directory answers the repeated question", () => {
+    const cluster = clusterOf();
+    const b = cluster.node("b");
+    const old = copyOf(b);
+    const c = setBack(cluster, "c", () => write(cluster, "new"));
+    cluster.loses = ({ from, to }) => from === "a" && to === "c" && (c.state.inquiry?.told.size ?? 0) > 0;
+    restart(cluster, "c");
+    cluster.tick(3);
+    expect(awaitedVoters(c.state), "b has given its second answer").to.equal("a");
+    runAs(b, "replaced", old);
+    cluster.tick(12);
+    expect(c.state.inquiry?.answers.get("b")?.incarnation).to.equal("b");
+    cluster.heal();
+    cluster.tick(60);
+    expect(isAsking(c)).to.equal(false);
+    expect(c.commands).to.deep.equal(["old", "new"]);
+  });
+
+  it("is not refilled on the word of others that were set back: all of them would leave", () => {
+    const cluster = clusterOf(["a", "b", "c", "d", "e"]);
+    const copied = ["b", "c", "d"].map((id) => ({ node: cluster.node(id), disk: copyOf(cluster.node(id)) }));
+    write(cluster, "new");
+    cluster.tick(noticeTicks);
+    crashAll(cluster);
+    for (const { node, disk } of copied) node.disk = disk;
+    restart(cluster, "a", "b", "c", "d");
+    for (let tick = 0; tick < 150; tick += 1) {
+      cluster.tick(1);
+      for (const { node } of copied) expect(isBeyondForgiving(node.state), `${node.id} at ${tick}`).to.equal(false);
+    }
+    expect(copied.map(({ node }) => awaitedVoters(node.state))).to.deep.equal(["e", "e", "e"]);
+    restart(cluster, "e");
+    cluster.tick(100);
+    expectEverywhere(cluster, ["old", "new"]);
+  });
+
+  it("is not refilled on the word of voters that have gone silent since, but when they are back", () => {
+    const cluster = clusterOf(["a", "b", "c", "d", "e"]);
+    const c = setBack(cluster, "c", () => write(cluster, "new"));
+    cluster.node("e").crash();
+    restart(cluster, "c");
+    cluster.tick(5);
+    expect(awaitedVoters(c.state)).to.equal("e");
+    cluster.node("d").crash();
+    cluster.tick(120);
+    expect(isBeyondForgiving(c.state)).to.equal(false);
+    restart(cluster, "d");
+    cluster.tick(11);
+    expect(isBeyondForgiving(c.state)).to.equal(true);
+  });
+
+  it("counts another directory whose log reaches as far: it may be the member by a change that this node lacks", () => {
+    const cluster = clusterOf();
+    const b = cluster.node("b");
+    crashAll(cluster);
+    runAs(b, "successor", copyOf(b));
+    restart(cluster, "c");
+    expect(isAsking(cluster.node("c"))).to.equal(false);
+  });
+
+  it("asks again under an id where another directory than the voter's has answered", () => {
+    const cluster = clusterOf();
+    const b = cluster.node("b");
+    const c = setBack(cluster, "c", () => write(cluster, "new"));
+    const own = b.disk;
+    runAs(b, "other", copyOf(b));
+    restart(cluster, "c");
+    cluster.tick(3);
+    expect(c.state.inquiry?.answers.get("b")?.incarnation).to.equal("other");
+    expect(awaitedVoters(c.state)).to.equal("b");
+    runAs(b, "b", own);
+    cluster.tick(5);
+    expect(isAsking(c)).to.equal(false);
+    expect(c.commands).to.deep.equal(["old", "new"]);
+  });
+
+  it("is not taken for one when a leader has replaced the end of its log", () => {
+    const cluster = clusterOf();
+    const a = cluster.node("a");
+    replaceLeader(cluster);
+    a.crash();
+    restart(cluster, "a");
+    cluster.heal();
+    cluster.tick(5);
+    crashAll(cluster);
+    restart(cluster, "a", "b");
+    cluster.tick(2);
+    expect(isAsking(a), "with one other that answers").to.equal(false);
+  });
+
+  it("executes nothing that its leader has replaced", () => {
+    const cluster = clusterOf();
+    const leader = replaceLeader(cluster);
+    const a = setBack(cluster, "a", () => {
+      cluster.heal();
+      cluster.propose(leader.id, "new");
+      cluster.tick(5);
+      expect(cluster.node("a").commands).to.deep.equal(["old", "new"]);
+    });
+    restart(cluster, "a");
+    cluster.tick(5);
+    expect(a.commands).to.deep.equal(["old", "new"]);
+  });
+
+  it("is one like any other once all have answered, even if it starts again before it has caught up", () => {
+    const cluster = clusterOf();
+    const c = setBack(cluster, "c", () => write(cluster, "new"));
+    cluster.loses = ({ kind, to }) => to === "c" && !kind.startsWith("witness");
+    restart(cluster, "c");
+    cluster.tick(3);
+    expect(isAsking(c)).to.equal(false);
+    cluster.node("b").crash();
+    c.crash();
+    restart(cluster, "c");
+    cluster.tick(2);
+    expect(isAsking(c)).to.equal(false);
+    cluster.heal();
+    cluster.tick(40);
+    expect(c.commands).to.deep.equal(["old", "new"]);
+  });
+
+  it("is forgiven also by one that forgets again that it was asked", () => {
+    const cluster = clusterOf();
+    const b = cluster.node("b");
+    const c = setBack(cluster, "c", () => restart(cluster, "c"));
+    const { witness } = copyOf(b);
+    restart(cluster, "c");
+    cluster.tick(3);
+    expect(isAsking(c)).to.equal(false);
+    crashAll(cluster);
+    b.disk.witness = witness ?? null;
+    restart(cluster, "b", "c");
+    cluster.tick(2);
+    expect(isAsking(c)).to.equal(false);
+  });
+
+  it("is not forgiven before the term of all others is on it", () => {
+    const cluster = clusterOf();
+    const c = setBack(cluster, "c", () => {
+      cluster.isolate("a");
+      cluster.tick(40);
+      cluster.heal();
+      cluster.tick(noticeTicks);
+    });
+    c.persist = () => false;
+    restart(cluster, "c");
+    cluster.tick(3);
+    expect(c.state.inquiry?.isForgiven).to.equal(true);
+    expect(c.disk.witness?.isSetBack).to.equal(true);
+    Reflect.deleteProperty(c, "persist");
+    cluster.tick(1);
+    expect(isAsking(c)).to.equal(false);
+    expect(c.disk.witness?.isSetBack).to.equal(false);
+    expect(c.disk.hardState.currentTerm).to.equal(cluster.node("b").state.currentTerm);
+  });
+
+  for (const elections of [1, 2, 3]) {
+    it(`stops, and is not refilled, when its node went on alone, while its cluster elected ${elections} leaders`, () => {
+      const cluster = clusterOf(["a"]);
+      const { configuration } = cluster.node("a").disk;
+      const a = setBack(cluster, "a", () => {
+        for (const id of ["b", "c"]) addVoter(cluster, id, configuration);
+      });
+      for (let elected = 0; elected < elections; elected += 1) {
+        for (const leader of cluster.leaders) leader.restart();
+        cluster.tick(40);
+      }
+      cluster.isolate("a");
+      restart(cluster, "a");
+      write(cluster, "alone");
+      expect(a.commands).to.deep.equal(["old", "alone"]);
+      cluster.heal();
+      cluster.tick(20);
+      expect(a.state.inquiry?.contradictedBy).to.be.oneOf(["b", "c"]);
+      expect(isBeyondForgiving(a.state)).to.equal(false);
+      expect(a.commands).to.deep.equal(["old", "alone"]);
+      expect(cluster.leaders).to.have.length(1);
+    });
+  }
+});
+
+describe("a member that starts", () => {
+  it("goes on with the log, although a snapshot is taken before it has said how far it is", () => {
+    const cluster = clusterOf(ids, levelMax, { trailingEntries: 0 });
+    const [a, c] = [cluster.node("a"), cluster.node("c")];
+    a.snapshot();
+    const { lastIndex } = c.state.log;
+    c.crash();
+    for (const text of ["x", "y", "z"]) write(cluster, text);
+    cluster.loses = ({ from, kind }) => from === "c" && kind !== "witnessRequest";
+    restart(cluster, "c");
+    expect(a.state.progress.find(({ id }) => id === "c")?.matchIndex, "counted anew").to.equal(0);
+    a.snapshot();
+    expect(a.state.log.startIndex).to.equal(lastIndex);
+  });
+});

@@ -1,0 +1,214 @@
+/**
+ * @module
+ * Each route of the code's own table, with each kind of operation, for each kind of token. A new route without a line here
+ * fails it.
+ */
+
+import { randomUUID } from "node:crypto";
+import { expect } from "chai";
+import { after, before, beforeEach, describe, it } from "mocha";
+import { everyEndpoint } from "../../../../src/server/http/routes.ts";
+import { type Ask, ask, problemOf } from "../../../support/server/client.ts";
+import { FakeNode } from "../../../support/server/fake-node.ts";
+import { giveToken, type TokenRights } from "../../../support/server/tokens.ts";
+
+const senders = {
+  reader: { read: ["a/"] },
+  writer: { write: ["a/"] },
+  both: { read: ["a/"], write: ["a/"] },
+  stranger: { read: ["b/"], write: ["b/"] },
+  observer: { observe: true },
+  cached: { read: ["_geecache/other/"] },
+  nothing: {},
+  admin: { admin: true },
+} as const satisfies Record<string, TokenRights>;
+type Sender = keyof typeof senders;
+
+/** Who may, beside `admin`. */
+const anybody: readonly Sender[] = ["reader", "writer", "both", "stranger", "observer", "cached", "nothing"];
+const observers: readonly Sender[] = ["observer"];
+const readers: readonly Sender[] = ["reader", "both"];
+const writers: readonly Sender[] = ["writer", "both"];
+const oneWithBoth: readonly Sender[] = ["both"];
+const anyWriter: readonly Sender[] = ["writer", "both", "stranger"];
+const nobody: readonly Sender[] = [];
+
+interface Operation extends Ask {
+  /** As the request has it. */
+  readonly target: string;
+  readonly allowed: readonly Sender[];
+}
+
+function txn(body: object, allowed: readonly Sender[]): Operation {
+  return { target: "/txn", body: JSON.stringify(body), allowed };
+}
+
+const put = { put: { key: "a/1", value: "v" } };
+const get = { get: { key: "a/1" } };
+const compare = { key: "a/1", op: "=" };
+const base64Url = encodeURIComponent(Buffer.from("a/").toString("base64"));
+
+/** By method and path of the table. */
+const operations: Readonly<Record<string, readonly Operation[]>> = {
+  "GET /key/*": [
+    { target: "/key/a/1", allowed: readers },
+    { target: "/key/a/1?level=stale", allowed: readers },
+    { target: "/key/a/1?revision=1", allowed: readers },
+    { target: "/key/a/missing", allowed: readers },
+    { target: "/key/a%2F1", allowed: readers },
+    { target: "/key/a", allowed: nobody },
+  ],
+  "PUT /key/*": [
+    { target: "/key/a/1", body: "v", allowed: writers },
+    { target: "/key/a/1", body: "v", headers: { "if-match": '"99"' }, allowed: writers },
+    { target: "/key/a/1", body: "v", headers: { "if-match": '"98", "99"' }, allowed: writers },
+    { target: "/key/a/1?ttl=30s", body: "v", allowed: writers },
+    { target: "/key/c", body: "v", allowed: nobody },
+  ],
+  "DELETE /key/*": [
+    { target: "/key/a/gone", allowed: writers },
+    { target: "/key/a/1", headers: { "if-match": '"98", "99"' }, allowed: writers },
+    { target: "/key/b", headers: { "if-match": '"98", "99"' }, allowed: nobody },
+  ],
+  "POST /key": [
+    { target: "/key", body: '{"a/1":"v","a/2":"v"}', allowed: writers },
+    { target: "/key", body: '{"a/1":"v","b/2":"v"}', allowed: nobody },
+  ],
+  "GET /keys": [
+    { target: "/keys?prefix=a/", allowed: readers },
+    { target: "/keys?prefix=a/1&values=false", allowed: readers },
+    { target: `/keys?prefixBase64=${base64Url}`, allowed: readers },
+    { target: "/keys?prefix=a/", headers: { accept: "application/x-ndjson" }, allowed: readers },
+    { target: "/keys?start=a/&end=a0", allowed: readers },
+    { target: "/keys?start=a/&end=a1", allowed: nobody },
+    { target: "/keys?start=a/", allowed: nobody },
+    { target: "/keys", allowed: nobody },
+  ],
+  "DELETE /keys": [
+    { target: "/keys?prefix=a/gone", allowed: writers },
+    { target: "/keys?prefix=", allowed: nobody },
+  ],
+  "POST /txn": [
+    txn({ then: [put] }, writers),
+    txn({ then: [get] }, readers),
+    txn({ then: [put, get] }, oneWithBoth),
+    txn({ then: [], else: [{ txn: { then: [{ txn: { else: [get, put] } }] } }] }, oneWithBoth),
+    txn({ then: [{ delete: { prefix: "" } }] }, nobody),
+    txn({ then: [{ range: { prefix: "" } }] }, nobody),
+    txn({ then: [{ range: { prefix: "a/1", values: false } }] }, readers),
+    txn({ if: [{ ...compare, target: "value", operand: "v" }], then: [put] }, oneWithBoth),
+    txn({ if: [{ ...compare, target: "version", operand: 0 }], then: [put] }, writers),
+    txn({ if: [{ ...compare, key: "c", target: "version", operand: 0 }], then: [put] }, nobody),
+  ],
+  "POST /compact": [{ target: "/compact", body: '{"revision":1}', allowed: nobody }],
+  "GET /lease": [{ target: "/lease", allowed: readers }],
+  "POST /lease": [{ target: "/lease", body: '{"ttl":"30s"}', allowed: anyWriter }],
+  "GET /lease/:id": [{ target: "/lease/LEASE", allowed: readers }],
+  "DELETE /lease/:id": [{ target: "/lease/999", allowed: anyWriter }],
+  "POST /lease/:id/keepalive": [
+    { target: "/lease/LEASE/keepalive", allowed: writers },
+    { target: "/lease/LEASE/keepalive", headers: { "idempotency-key": "k" }, allowed: writers },
+  ],
+  "POST /session": [{ target: "/session", headers: { "balsa-session": "new" }, allowed: anyWriter }],
+  "GET /watch": [
+    { target: "/watch?prefix=a/", allowed: readers },
+    { target: "/watch?key=a/1&prev", allowed: readers },
+    { target: "/watch?prefix=a/&since=1", allowed: readers },
+    { target: "/watch?prefix=", allowed: nobody },
+  ],
+  "POST /join": [{ target: "/join", body: "{}", allowed: nobody }],
+  "POST /remove": [{ target: "/remove", body: "{}", allowed: nobody }],
+  "GET /cluster/members": [{ target: "/cluster/members", allowed: observers }],
+  "POST /cluster/members": [{ target: "/cluster/members", body: "{}", allowed: nobody }],
+  "PATCH /cluster/members/:id": [{ target: "/cluster/members/n9", body: "{}", allowed: nobody }],
+  "DELETE /cluster/members/:id": [{ target: "/cluster/members/n9", allowed: nobody }],
+  "POST /cluster/members/:id/promote": [{ target: "/cluster/members/n9/promote", allowed: nobody }],
+  "POST /cluster/transfer": [{ target: "/cluster/transfer", body: "{}", allowed: nobody }],
+  "GET /status": [{ target: "/status", allowed: observers }],
+  "GET /livez": [{ target: "/livez", allowed: anybody }],
+  "GET /readyz": [{ target: "/readyz", allowed: anybody }],
+  "GET /metrics": [{ target: "/metrics", allowed: observers }],
+  "GET /snapshot": [{ target: "/snapshot", allowed: nobody }],
+  "GET /token": [{ target: "/token", allowed: nobody }],
+  "POST /token": [{ target: "/token", body: "{}", allowed: nobody }],
+  "DELETE /token/:id": [{ target: "/token/unknown", allowed: nobody }],
+  "GET /_geecache/*": [
+    { target: "/_geecache/store/1", allowed: readers },
+    { target: "/_geecache/other/1", allowed: ["cached"] },
+  ],
+  "DELETE /_geecache/*": [
+    { target: "/_geecache/store/1", allowed: readers },
+    { target: "/_geecache/other/1", allowed: ["cached"] },
+  ],
+  "GET /cache": [{ target: "/cache", allowed: observers }],
+  "GET /cache/:id": [{ target: "/cache/store", allowed: observers }],
+  "PUT /cache/:id": [{ target: "/cache/store", body: "{}", allowed: nobody }],
+  "DELETE /cache/:id": [{ target: "/cache/unknown", allowed: nobody }],
+};
+
+describe("who may do what", () => {
+  let node: FakeNode;
+  let lease: string;
+  const asks = new Map<Sender, Ask>();
+
+  before(async () => {
+    node = await FakeNode.start({ tokens: "required" }, (fake) => {
+      fake.configuration = { ...fake.configuration, level: 4 };
+    });
+    node.hearLeader(-3_600_000);
+    for (const [name, rights] of Object.entries(senders)) asks.set(name as Sender, giveToken(node, name, rights));
+    const value = Buffer.from('{"source":{"store":{"prefix":"a/"}}}');
+    node.applySetting({ space: "caches", name: Buffer.from("store"), value, expected: "any" });
+    const made = await ask(node.port, "POST", "/lease", { ...asks.get("admin"), body: '{"ttl":"1h"}' });
+    lease = JSON.parse(String(made.body)).id;
+  });
+
+  /** Some of the requests delete it. */
+  beforeEach(async () => {
+    const held = await ask(node.port, "PUT", `/key/a/held?lease=${lease}`, { ...asks.get("admin"), body: "v" });
+    expect(held.status).to.equal(204);
+  });
+
+  after(async () => {
+    await node.stop();
+    expect(node.failures).to.deep.equal([]);
+  });
+
+  async function statusOf(method: string, { target, body, headers }: Operation, sender: Ask): Promise<number> {
+    const whole = { headers: { ...headers, ...sender.headers }, ...(body === undefined ? {} : { body }) };
+    const path = target.replace("LEASE", lease);
+    if (!path.startsWith("/watch")) return (await ask(node.port, method, path, whole)).status;
+    const head = await ask(node.port, "HEAD", path, whole);
+    return head.status;
+  }
+
+  for (const { method, path } of everyEndpoint()) {
+    it(`is said for ${method} ${path}`, async () => {
+      const tried = operations[`${method} ${path}`];
+      if (tried === undefined) throw new Error("this route has no line in the table of operations");
+      for (const operation of tried) {
+        const isOpen = operation.allowed === anybody;
+        const passed: string[] = [];
+        for (const [name, sender] of asks) {
+          const status = await statusOf(method, operation, sender);
+          expect(status, `${name} ${operation.target}`).not.to.equal(401);
+          if (status !== 403) passed.push(name);
+        }
+        const expected = [...asks.keys()].filter((name) => name === "admin" || operation.allowed.includes(name));
+        expect(passed, `${operation.target} ${String(operation.body)}`).to.deep.equal(expected);
+        // Another one each time: the same again would be answered later.
+        for (const headers of [{}, { authorization: `Bearer ${randomUUID()}` }])
+          expect(await statusOf(method, operation, { headers }), operation.target).to.satisfy(
+            (status: number) => (status === 401) !== isOpen,
+          );
+      }
+    });
+  }
+
+  it("is the same for HEAD, and for a target in absolute form", async () => {
+    const stranger = asks.get("stranger") ?? {};
+    expect((await ask(node.port, "HEAD", "/key/a/1", stranger)).status).to.equal(403);
+    const refused = await ask(node.port, "GET", `http://127.0.0.1:${node.port}/key/a/1`, stranger);
+    expect(problemOf(refused).code).to.equal("FORBIDDEN");
+  });
+});

@@ -1,0 +1,218 @@
+import { createHash } from "node:crypto";
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { fakeClocks } from "../../../support/fake-clock.ts";
+import { type Ask, ask, problemOf, RawConnection, type Reply } from "../../../support/server/client.ts";
+import { FakeNode } from "../../../support/server/fake-node.ts";
+import { giveToken, revokeToken } from "../../../support/server/tokens.ts";
+import { untilTrue } from "../../../support/until.ts";
+
+const level = (fake: FakeNode): void => {
+  fake.configuration = { ...fake.configuration, level: 4 };
+};
+
+function bodyOf(reply: Reply): Record<string, unknown> {
+  return JSON.parse(String(reply.body));
+}
+
+function bearer(secret: unknown): Ask {
+  return { headers: { authorization: `Bearer ${String(secret)}` } };
+}
+
+describe("http: tokens", () => {
+  const useFakeClock = fakeClocks();
+  let node: FakeNode;
+
+  beforeEach(async () => {
+    node = await FakeNode.start({ tokens: "accepted" }, level);
+    node.hearLeader();
+  });
+
+  afterEach(async () => {
+    await node.stop();
+    expect(node.failures).to.deep.equal([]);
+  });
+
+  function create(body: object, sender: Ask = {}): Promise<Reply> {
+    return ask(node.port, "POST", "/token", { ...sender, body: JSON.stringify(body) });
+  }
+
+  it("are made, said once, listed without their secret, and revoked", async () => {
+    const made = await create({ name: "ci", read: ["config/"], write: ["jobs/"], ttl: "90d" });
+    expect([made.status, made.headers.location, made.headers["cache-control"]]).to.deep.equal([
+      201,
+      "/token/ci",
+      "no-store",
+    ]);
+    const { token, ...described } = bodyOf(made);
+    expect(token).to.match(/^balsa_[\w-]{43}$/);
+    expect(described).to.deep.include({
+      name: "ci",
+      read: ["config/"],
+      write: ["jobs/"],
+      observe: false,
+      admin: false,
+    });
+    const daysLeft = (Date.parse(String(described["expiresAt"])) - Date.now()) / 86_400_000;
+    expect(daysLeft).to.be.within(89.9, 90);
+    const list = await ask(node.port, "GET", "/token");
+    expect(bodyOf(list)).to.deep.equal({ tokens: [described] });
+
+    expect((await ask(node.port, "GET", "/key/config/a", bearer(token))).status).to.equal(404);
+    expect(problemOf(await ask(node.port, "GET", "/key/jobs/a", bearer(token))).code).to.equal("FORBIDDEN");
+    const basic = Buffer.from(`anybody:${String(token)}`).toString("base64");
+    const byPassword = await ask(node.port, "GET", "/key/config/a", { headers: { authorization: `Basic ${basic}` } });
+    expect(byPassword.status).to.equal(404);
+
+    expect(problemOf(await create({ name: "ci" }))).to.include({ status: 409, code: "TOKEN_EXISTS" });
+    expect((await ask(node.port, "DELETE", "/token/ci")).status).to.equal(204);
+    expect(problemOf(await ask(node.port, "DELETE", "/token/ci"))).to.include({ status: 404, code: "TOKEN_NOT_FOUND" });
+    const refused = await ask(node.port, "GET", "/key/config/a", bearer(token));
+    expect(problemOf(refused).code).to.equal("UNAUTHENTICATED");
+    expect(refused.headers["www-authenticate"]).to.equal('Bearer realm="balsa"');
+  });
+
+  it("are in no log line, and a change of them is one that says who, what, from where, and what came of it", async () => {
+    const admin = giveToken(node, "root", { admin: true });
+    const made = await create({ name: "ci", admin: true }, admin);
+    const secret = String(bodyOf(made)["token"]);
+    await ask(node.port, "DELETE", "/token/ci", bearer(secret));
+    const lines = node.logged.map(({ message, fields }) => [message, fields["by"], fields["from"]]);
+    expect(lines).to.deep.equal([
+      ['POST /token of token "ci" was answered with 201', "token root", "127.0.0.1"],
+      ['DELETE /token/ci of token "ci" was answered with 204', "token ci", "127.0.0.1"],
+    ]);
+    const hash = createHash("sha256").update(secret).digest("hex");
+    const said = JSON.stringify([node.logged, bodyOf(await ask(node.port, "GET", "/status"))]);
+    expect(said).not.to.include(secret.slice(6, 20));
+    expect(said).not.to.include(hash.slice(0, 12));
+  });
+
+  it("are in no log line and no error, also where somebody takes the secret for the name", async () => {
+    const secret = String(bodyOf(await create({ name: "ci", admin: true }))["token"]);
+    const revoked = await ask(node.port, "DELETE", `/token/${secret}`);
+    const named = await create({ name: secret });
+    expect([revoked.status, named.status]).to.deep.equal([404, 400]);
+    expect(String(revoked.body)).to.include("balsa_…");
+    const said = JSON.stringify([node.logged, String(revoked.body), String(named.body)]);
+    expect(said).to.include("DELETE /token/balsa_…");
+    expect(said).not.to.include(secret);
+  });
+
+  it("that are over give their names and, after a day, their room to new ones", async () => {
+    const now = Date.now();
+    giveToken(node, "night", { read: ["a/"] }, now - 1_000);
+    giveToken(node, "old", { read: ["a/"] }, now - 25 * 3_600_000);
+    giveToken(node, "recent", { read: ["a/"] }, now - 23 * 3_600_000);
+    giveToken(node, "valid", { read: ["a/"] }, now + 60_000);
+    expect((await create({ name: "valid" })).status).to.equal(409);
+    expect((await create({ name: "night", read: ["b/"] })).status).to.equal(201);
+    const list = bodyOf(await ask(node.port, "GET", "/token"))["tokens"] as readonly { readonly name: string }[];
+    expect(list.map(({ name }) => name)).to.deep.equal(["night", "recent", "valid"]);
+  });
+
+  it("that were made at another node a moment ago are known here when they are used", async () => {
+    const [secret, held] = [{ headers: { authorization: "Bearer secret-new" } }, [] as number[]];
+    node.onMessage = (message) => message.kind === "readIndex" && held.push(message.readId) > 0;
+    const writing = ask(node.port, "PUT", "/key/a/1", { ...secret, body: "v" });
+    await untilTrue("a request held", () => held.length > 0);
+    giveToken(node, "new", { write: ["a/"] });
+    node.onMessage = () => false;
+    for (const readId of held) node.grantRead(readId);
+    expect((await writing).status).to.equal(204);
+  });
+
+  it("that a node without a leader does not know may be known to others", async () => {
+    node.leaderId = null;
+    node.tellLeadership();
+    const headers = { authorization: "Bearer unknown", "balsa-timeout": "50ms" };
+    expect(problemOf(await ask(node.port, "GET", "/key/a", { headers }))).to.include({
+      status: 503,
+      code: "NO_LEADER",
+    });
+  });
+
+  for (const body of [
+    {},
+    { name: "" },
+    { name: "a\nb" },
+    { name: "a", ttl: "10ms" },
+    { name: "a", read: "p/" },
+    { name: "a", admin: "yes" },
+    { name: "a", rights: [] },
+    { name: "a", read: [1] },
+  ]) {
+    it(`are refused with the body ${JSON.stringify(body)}`, async () => {
+      expect(problemOf(await create(body))).to.include({ status: 400, code: "BAD_REQUEST" });
+    });
+  }
+
+  it("that are invalid get 401 without waiting for a timer, however often they are sent", async () => {
+    useFakeClock();
+    const connection = new RawConnection(node.port);
+    for (let sent = 1; sent <= 8; sent++) {
+      connection.socket.write("GET /key/a HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer revoked\r\n\r\n");
+      await connection.until("HTTP/1.1 401", sent);
+    }
+    connection.socket.destroy();
+  });
+
+  it("that are revoked end their watches without waiting for a timer", async () => {
+    useFakeClock();
+    giveToken(node, "reader", { read: ["a/"] });
+    const connection = new RawConnection(node.port);
+    const fields = "Host: localhost\r\nAuthorization: Bearer secret-reader\r\n";
+    connection.socket.write(`GET /watch?prefix=a/ HTTP/1.1\r\n${fields}\r\n`);
+    await connection.until("event: progress");
+    revokeToken(node, "reader");
+    await connection.closed();
+  });
+});
+
+describe("http: a cluster that has just been restored with its tokens", () => {
+  it("takes writes by token once every member can read them", async () => {
+    const node = await FakeNode.start({ tokens: "required" });
+    try {
+      const writer = giveToken(node, "writer", { write: ["a/"] });
+      const early = ask(node.port, "PUT", "/key/a/1", { ...writer, body: "v" });
+      // Answered after the write has come to wait.
+      await ask(node.port, "PUT", "/key/b/1", { ...writer, body: "v" });
+      expect(node.asked.filter(({ kind }) => kind === "propose")).to.deep.equal([]);
+      level(node);
+      node.tellLeadership();
+      expect((await early).status).to.equal(204);
+    } finally {
+      await node.stop();
+    }
+  });
+});
+
+describe("http: a node that requires tokens", () => {
+  it("ends when there is none, and starts when those that may make others are over", async () => {
+    const node = await FakeNode.start({ tokens: "required" }, level);
+    try {
+      node.hearLeader();
+      await ask(node.port, "GET", "/readyz");
+      expect(node.failures.map(String).join()).to.include("balsa token create NAME --admin");
+      node.failures.length = 0;
+      giveToken(node, "ops", { admin: true }, Date.now() - 1);
+      expect((await ask(node.port, "GET", "/readyz")).status).to.equal(200);
+      expect(node.failures).to.deep.equal([]);
+      expect(node.logged.map(({ level: kind }) => kind)).to.deep.equal(["warn"]);
+    } finally {
+      await node.stop();
+    }
+  });
+});
+
+describe("http: without tokens turned on", () => {
+  it("what Authorization says does not matter", async () => {
+    const node = await FakeNode.start({}, level);
+    try {
+      expect((await ask(node.port, "PUT", "/key/a", { ...bearer("anything"), body: "v" })).status).to.equal(204);
+      expect((await ask(node.port, "GET", "/status", bearer("anything"))).status).to.equal(200);
+    } finally {
+      await node.stop();
+    }
+  });
+});

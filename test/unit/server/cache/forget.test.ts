@@ -1,0 +1,98 @@
+/**
+ * @module
+ * Keys that are forgotten while other nodes load them, end, or stay away for long.
+ */
+
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { problemOf } from "../../../support/server/client.ts";
+import { until } from "../../../support/until.ts";
+import { CacheCluster, type CacheNode, Documents } from "./support.ts";
+
+describe("http: cached keys that are forgotten", () => {
+  let cluster: CacheCluster;
+  let node: CacheNode;
+  let value: string;
+
+  beforeEach(async () => {
+    cluster = new CacheCluster();
+    value = "old";
+    const { url } = await cluster.addOrigin((_, response) => response.end(value));
+    node = await cluster.addNode({ cacheOrigins: [url] });
+    cluster.documents.put("g", { source: { origin: { url } } });
+  });
+
+  afterEach(() => cluster.close());
+
+  it("are not kept by a node that asks their owner before that one has heard", async () => {
+    const askTwice = async (): Promise<void> => {
+      for (let time = 0; time < 2; time++) expect(await node.text(`g/${key}`)).to.equal("old");
+    };
+    await cluster.addPlayed("n2", ({ method }, response) => {
+      if (method === "GET") return void response.writeHead(200, { "balsa-cache-fresh-ms": "60000" }).end(value);
+      const told = value === "old" ? askTwice() : Promise.resolve();
+      void told.finally(() => {
+        value = "new";
+        response.writeHead(204).end();
+      });
+    });
+    const key = cluster.keyOf("n2");
+    expect((await node.forget(`g/${key}`)).status).to.equal(204);
+    expect(await node.text(`g/${key}`)).to.equal("new");
+  });
+
+  it("need no word of a member that ended while it answered", async () => {
+    const ending = await cluster.addPlayed("n2", () => ending.end());
+    expect(await node.text(`g/${cluster.keyOf("n2")}`)).to.equal("old");
+    await until("the key is forgotten", async () => ((await node.forget("g/a")).status === 204 ? true : undefined));
+  });
+
+  it("may be all keys of a group, for a member that missed too many", async () => {
+    for (const key of ["a", "b"]) await node.get(`g/${key}`);
+    const ask = { "balsa-cache-peer": "n2", "balsa-cache-whole-group": "1" };
+    expect((await node.forget("g/a", ask)).status).to.equal(204);
+    expect(await node.counts("g")).to.include({ entries: 0 });
+  });
+});
+
+describe("http: a cache group that has changed", () => {
+  let cluster: CacheCluster;
+
+  beforeEach(() => {
+    cluster = new CacheCluster();
+  });
+
+  afterEach(() => cluster.close());
+
+  it("gives nothing of its old source, although the owner of a key hears of it later", async () => {
+    const { url: origin } = await cluster.addOrigin(({ url }, response) => response.end(url));
+    const late = new Documents();
+    const [first, second] = [
+      await cluster.addNode({ cacheOrigins: [origin] }),
+      await cluster.addNode({ cacheOrigins: [origin] }, late),
+    ];
+    const key = cluster.keyOf("n2");
+    for (const folder of ["a", "b"]) {
+      const settings = { source: { origin: { url: `${origin}${folder}/` } } };
+      cluster.documents.put("g", settings);
+      const asked = first.text(`g/${key}`);
+      // Time for the owner to get the request before it has the group.
+      await first.text(`g/${cluster.keyOf("n1")}`);
+      late.put("g", settings);
+      expect(await asked).to.equal(`/${folder}/${key}`);
+    }
+    expect(await first.counts("g")).to.include({ peerErrors: 0 });
+    expect((await second.counts("g")).loads).to.be.at.least(2);
+  });
+
+  it("is loaded by the asking node when the owner does not hear of it in time", async () => {
+    const { url: origin } = await cluster.addOrigin(({ url }, response) => response.end(url));
+    const first = await cluster.addNode({ cacheOrigins: [origin] });
+    await cluster.addNode({ cacheOrigins: [origin] }, new Documents());
+    cluster.documents.put("g", { source: { origin: { url: origin } } });
+    const key = cluster.keyOf("n2");
+    expect(await first.text(`g/${key}`)).to.equal(`/${key}`);
+    expect(await first.counts("g")).to.include({ loads: 1, peerErrors: 1 });
+    expect(problemOf(await first.get("none/a")).code).to.equal("NO_SUCH_GROUP");
+  });
+});

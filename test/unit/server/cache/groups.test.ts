@@ -1,0 +1,160 @@
+/**
+ * @module
+ * Cache groups as they are made, shown, changed and ended.
+ */
+
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { groupOptionsLevel, operationLevels } from "../../../../src/storage/format/level.ts";
+import { ask, problemOf, type Reply } from "../../../support/server/client.ts";
+import { FakeNode } from "../../../support/server/fake-node.ts";
+
+describe("http: /cache", () => {
+  let node: FakeNode;
+
+  const put = (name: string, body: unknown): Promise<Reply> =>
+    ask(node.port, "PUT", `/cache/${name}`, { body: typeof body === "string" ? body : JSON.stringify(body) });
+  const json = async (path: string): Promise<Record<string, unknown>> =>
+    JSON.parse((await ask(node.port, "GET", path)).body.toString()) as Record<string, unknown>;
+
+  beforeEach(async () => {
+    const cacheOrigins = ["http://127.0.0.1:9/files/"];
+    const programCaches = [{ name: "own", bytesMax: 1_000, staleMs: 0, timeoutMs: 5_000 }];
+    node = await FakeNode.start({ cacheOrigins, programCaches }, (fake) => {
+      fake.configuration = { ...fake.configuration, level: operationLevels.setting };
+    });
+  });
+
+  afterEach(async () => {
+    await node.stop();
+    expect(node.failures).to.deep.equal([]);
+  });
+
+  it("makes a group, changes it and ends it, and each is known at once", async () => {
+    const source = { store: { prefix: "p/" } };
+    const made = await put("g", { source });
+    expect([made.status, made.headers.location]).to.deep.equal([201, "/cache/g"]);
+    await ask(node.port, "PUT", "/key/p/a", { body: "1" });
+    expect((await ask(node.port, "GET", "/_geecache/g/a")).body.toString()).to.equal("1");
+    expect(await json("/cache/g")).to.include({ name: "g", bytesMax: 64 * 1024 * 1024, hits: 0, misses: 1, loads: 1 });
+    expect((await put("g", { source, bytesMax: 10, ttl: "30s" })).status).to.equal(204);
+    expect(await json("/cache/g")).to.deep.include({ bytesMax: 10, ttl: "30s", source, misses: 1 });
+    expect((await ask(node.port, "DELETE", "/cache/g")).status).to.equal(204);
+    expect(problemOf(await ask(node.port, "GET", "/_geecache/g/a")).detail).to.equal("no such group: g");
+    expect(node.view.revision()).to.equal(1);
+  });
+
+  it("lists all groups in order", async () => {
+    for (const name of ["z", "b"]) await put(name, { source: { store: { prefixBase64: "/w==" } } });
+    const { groups } = await json("/cache");
+    expect(groups).to.have.length(3);
+    expect((groups as { name: string }[]).map(({ name }) => name)).to.deep.equal(["b", "own", "z"]);
+    expect(await json("/cache/b")).to.deep.include({ source: { store: { prefixBase64: "/w==" } } });
+  });
+
+  it("knows no group that was not made", async () => {
+    for (const method of ["GET", "DELETE"]) {
+      const problem = problemOf(await ask(node.port, method, "/cache/g"));
+      expect([problem.status, problem.code, problem.detail]).to.deep.equal([404, "NO_SUCH_GROUP", "no such group: g"]);
+    }
+  });
+
+  it("takes only origins that the node allows, in whatever form", async () => {
+    const statusOf = async (url: string): Promise<number> => (await put("g", { source: { origin: { url } } })).status;
+    expect(await statusOf("http://127.0.0.1:9/files/")).to.equal(201);
+    expect(await statusOf("HTTP://127.0.0.1:9/other/../files/sub/")).to.equal(204);
+    for (const url of ["http://127.0.0.1:9/", "http://127.0.0.1:9/files/../", "http://127.0.0.1/files/"])
+      expect(await statusOf(url), url).to.equal(403);
+    for (const url of [
+      "http://127.0.0.1:9/files",
+      "http://127.0.0.1:9/files/%2e%2e%2fx/",
+      "http://127.0.0.1:9/files/?x=/",
+      "http://u:p@127.0.0.1:9/files/",
+      "ftp://127.0.0.1:9/files/",
+      "",
+    ])
+      expect(await statusOf(url), url).to.equal(400);
+  });
+
+  it("refuses settings that mean nothing, and says which", async () => {
+    const source = { store: { prefix: "" } };
+    for (const [body, said] of [
+      ["", "JSON"],
+      [{}, "source"],
+      [{ source: {} }, "source"],
+      [{ source: { store: {}, origin: {} } }, "source"],
+      [{ source: { store: {} } }, "prefix"],
+      [{ source, bytesMax: 0 }, "bytesMax"],
+      [{ source, bytesMax: "1" }, "bytesMax"],
+      [{ source, ttl: "0s" }, "ttl"],
+      [{ source, ttl: 30 }, "ttl"],
+      [{ source, timeout: "61s" }, "timeout"],
+      [{ source, staleWhileRevalidate: "1s" }, "ttl"],
+      [{ source, followCacheControl: "yes" }, "followCacheControl"],
+      [{ source, tll: "1s" }, "tll"],
+    ] as const) {
+      const problem = problemOf(await put("g", body));
+      expect([problem.status, problem.code], JSON.stringify(body)).to.deep.equal([400, "BAD_REQUEST"]);
+      expect(problem.detail).to.include(said);
+    }
+  });
+
+  it("takes names that are one segment of a path", async () => {
+    const source = { store: { prefix: "" } };
+    expect((await put("n%C3%B6", { source })).status).to.equal(201);
+    expect(await json("/cache/n%C3%B6")).to.include({ name: "nö" });
+    for (const name of ["a%2Fb", "%2E%2E", "%00", "%ff", "x".repeat(65)])
+      expect((await put(name, { source })).status, name).to.equal(400);
+  });
+
+  it("leaves groups of the program to the program", async () => {
+    expect(await json("/cache/own")).to.deep.include({ bytesMax: 1_000, source: { function: {} } });
+    expect((await put("own", { source: { store: { prefix: "" } } })).status).to.equal(400);
+    expect((await ask(node.port, "DELETE", "/cache/own")).status).to.equal(400);
+  });
+
+  it("names the methods that it takes", async () => {
+    for (const [path, allowed] of [
+      ["/cache", "GET, HEAD"],
+      ["/cache/g", "GET, HEAD, PUT, DELETE"],
+      ["/_geecache/g/a", "GET, HEAD, DELETE"],
+    ] as const) {
+      const { status, headers } = await ask(node.port, "POST", path);
+      expect([status, headers.allow]).to.deep.equal([405, allowed]);
+    }
+  });
+
+  it("says why there are no groups while older nodes are members", async () => {
+    node.configuration = { ...node.configuration, level: operationLevels.setting - 1 };
+    node.tellLeadership();
+    const problem = problemOf(await put("g", { source: { store: { prefix: "" } } }));
+    expect([problem.status, problem.detail]).to.deep.equal([
+      404,
+      "tokens and cache groups need level 4 on all members, and the cluster is at level 3",
+    ]);
+  });
+
+  it("accepts followCacheControl and passContentType from level 5 on", async () => {
+    const source = { origin: { url: "http://127.0.0.1:9/files/" } };
+    expect((await put("g", { source, followCacheControl: false, passContentType: false })).status).to.equal(201);
+    expect((await put("g", { source: { store: { prefix: '"passContentType":true' } } })).status).to.equal(204);
+    const replies = await Promise.all([
+      put("g", { source, followCacheControl: true }),
+      put("g", { source, passContentType: true }),
+    ]);
+    for (const reply of replies)
+      expect(problemOf(reply).detail).to.match(/passContentType need level 5 on all members/);
+    node.configuration = { ...node.configuration, level: groupOptionsLevel };
+    node.tellLeadership();
+    const options = { followCacheControl: true, passContentType: true };
+    expect((await put("g", { source, ...options })).status).to.equal(204);
+    expect(await json("/cache/g")).to.include(options);
+  });
+
+  it("counts in the metrics", async () => {
+    await put("g", { source: { store: { prefix: "" } } });
+    await ask(node.port, "GET", "/_geecache/g/a");
+    const { body } = await ask(node.port, "GET", "/metrics");
+    expect(body.toString()).to.include('balsa_cache_misses_total{group="g"} 1');
+  });
+});

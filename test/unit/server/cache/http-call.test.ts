@@ -1,0 +1,67 @@
+/**
+ * @module
+ * Calls to other servers, where few connections may be open.
+ */
+
+import { once } from "node:events";
+import { createServer, type Server } from "node:http";
+import type { AddressInfo } from "node:net";
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { CallError, type HttpAnswer, HttpCaller } from "../../../../src/server/cache/http-call.ts";
+
+describe("calls to other servers", () => {
+  let servers: Server[];
+  let caller: HttpCaller | undefined;
+
+  beforeEach(async () => {
+    servers = Array.from({ length: 17 }, () => createServer((_, response) => response.end("answer")));
+    for (const server of servers) await once(server.listen(0, "127.0.0.1"), "listening");
+  });
+
+  afterEach(() => {
+    caller?.close();
+    for (const server of servers) {
+      server.closeAllConnections();
+      server.close();
+    }
+  });
+
+  function ask(server: Server, timeoutMs = 2_000): Promise<HttpAnswer> {
+    const { port } = server.address() as AddressInfo;
+    const call = { protocol: "http:", hostname: "127.0.0.1", port, method: "GET", path: "/", headers: {} } as const;
+    return (caller ?? expect.fail()).call({ ...call, timeoutMs, bodyBytesMax: 100 });
+  }
+
+  for (const connectionsMax of [1, 2, 17, 40]) {
+    it(`leave room for each of 17 servers with ${connectionsMax} connections`, async () => {
+      caller = new HttpCaller(connectionsMax);
+      for (const server of servers) {
+        const answers = await Promise.all([ask(server), ask(server), ask(server)]);
+        for (const { status } of answers) expect(status).to.equal(200);
+      }
+    });
+  }
+
+  it("use a connection again, also when the other side has just closed it", async () => {
+    caller = new HttpCaller(100);
+    const [server = expect.fail()] = servers;
+    let connections = 0;
+    server.on("connection", () => connections++);
+    for (let time = 0; time < 3; time++) await ask(server);
+    expect(connections).to.equal(1);
+    server.closeAllConnections();
+    expect((await ask(server)).status).to.equal(200);
+  });
+
+  it("say that nobody listens", async () => {
+    caller = new HttpCaller(1);
+    const [server = expect.fail()] = servers;
+    const { port } = server.address() as AddressInfo;
+    server.close();
+    await once(server, "close");
+    const call = { protocol: "http:", hostname: "127.0.0.1", port, method: "GET", path: "/", headers: {} } as const;
+    const failure = await caller.call({ ...call, timeoutMs: 500, bodyBytesMax: 1 }).catch((cause: unknown) => cause);
+    expect(failure).to.be.instanceOf(CallError).and.to.include({ why: "refused" });
+  });
+});

@@ -1,0 +1,176 @@
+/**
+ * @module
+ * Cache groups over an HTTP origin, at one node.
+ */
+
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
+import type { Socket } from "node:net";
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { fakeClocks } from "../../../support/fake-clock.ts";
+import { ask, problemOf } from "../../../support/server/client.ts";
+import { manualOptions } from "../../../support/server/manual-backend.ts";
+import { until, untilTrue } from "../../../support/until.ts";
+import type { PlayedServer } from "./played-server.ts";
+import { CacheCluster, type CacheNode } from "./support.ts";
+
+describe("http: a cache group over an origin", () => {
+  const fakeClock = fakeClocks();
+  let cluster: CacheCluster;
+  let node: CacheNode;
+  let origin: PlayedServer;
+  let source: { readonly origin: { readonly url: string } };
+
+  beforeEach(async () => {
+    cluster = new CacheCluster();
+    origin = await cluster.addOrigin();
+    source = { origin: { url: `${origin.url}files/` } };
+    node = await cluster.addNode({ cacheOrigins: [source.origin.url] });
+    cluster.documents.put("g", { source });
+  });
+
+  afterEach(() => cluster.close());
+
+  it("gives the value, once loaded from memory", async () => {
+    const { status, headers, body } = await node.get("g/a/b");
+    expect([status, headers["content-type"], body.toString()]).to.deep.equal([
+      200,
+      "application/octet-stream",
+      "value of /files/a/b",
+    ]);
+    expect(await node.text("g/a/b")).to.equal("value of /files/a/b");
+    expect(origin.asked).to.deep.equal(["/files/a/b"]);
+    expect(await node.counts("g")).to.include({ hits: 1, misses: 1, loads: 1, entries: 1, bytes: 3 + 19 });
+  });
+
+  it("answers HEAD without the value", async () => {
+    const { status, headers, body } = await ask(node.port, "HEAD", "/_geecache/g/a");
+    expect([status, headers["content-length"], body.length]).to.deep.equal([200, "17", 0]);
+  });
+
+  it("escapes every byte of the key but unreserved ones and slashes", async () => {
+    await node.get("g/%00%ff%20a%25%3f%23b~_.-/%2F;=&c%5c..");
+    expect(origin.asked).to.deep.equal(["/files/%00%FF%20a%25%3F%23b~_.-//%3B%3D%26c%5C.."]);
+  });
+
+  for (const key of ["..", ".", "a/../b", "%2e%2e/secret", "a/%2E", "./a"]) {
+    it(`never asks for ${key}`, async () => {
+      expect(problemOf(await node.get(`g/${key}`)).code).to.equal("KEY_NOT_FOUND");
+      expect(origin.asked).to.deep.equal([]);
+    });
+  }
+
+  it("remembers for a short time that there is no such key", async () => {
+    origin.answer = (_, response) => response.writeHead(404).end("no");
+    const reply = await node.get("g/a");
+    expect([reply.status, problemOf(reply).code]).to.deep.equal([404, "KEY_NOT_FOUND"]);
+    expect((await node.get("g/a")).status).to.equal(404);
+    expect(origin.asked).to.have.length(1);
+  });
+
+  for (const status of [301, 302, 307, 401, 500, 503]) {
+    it(`takes ${status} for a failure of the source, and follows nothing`, async () => {
+      origin.answer = (_, response) =>
+        response.writeHead(status, { location: `${origin.url}files/other` }).end("elsewhere");
+      const problem = problemOf(await node.get("g/a"));
+      expect([problem.status, problem.code]).to.deep.equal([502, "SOURCE_FAILED"]);
+      expect(origin.asked).to.deep.equal(["/files/a"]);
+    });
+  }
+
+  it("gives an origin no more than the group's time", async () => {
+    cluster.documents.put("g", { source, timeout: "200ms" });
+    origin.hold();
+    const problem = problemOf(await node.get("g/a"));
+    expect([problem.status, problem.code]).to.deep.equal([504, "TIMEOUT"]);
+  });
+
+  it("gives an origin that trickles no more time either", async () => {
+    cluster.documents.put("g", { source, timeout: "200ms" });
+    const clock = fakeClock();
+    const held = origin.hold();
+    const sockets: Socket[] = [];
+    const onSocket = (message: unknown): void => void sockets.push((message as { readonly socket: Socket }).socket);
+    subscribe("net.client.socket", onSocket);
+    const reply = node.get("g/a");
+    const response = await until("a load", () => held[0]).finally(() => unsubscribe("net.client.socket", onSocket));
+    const toOrigin = sockets.find(({ localPort }) => localPort === response.socket?.remotePort);
+    for (let passedMs = 0; passedMs < 200; passedMs += 50) {
+      const bytesRead = toOrigin?.bytesRead;
+      response.write("x");
+      await untilTrue("a piece at the node", () => toOrigin?.bytesRead !== bytesRead);
+      clock.tick(50);
+    }
+    expect(problemOf(await reply).code).to.equal("TIMEOUT");
+  });
+
+  it("refuses an answer that is larger than a value may be, announced or not", async () => {
+    const large = Buffer.alloc(manualOptions.valueBytesMax + 1);
+    origin.answer = (_, response) => response.end(large);
+    expect(problemOf(await node.get("g/a")).code).to.equal("SOURCE_FAILED");
+    origin.answer = (_, response) => {
+      response.write(large.subarray(1));
+      response.end("x");
+    };
+    const { code, detail } = problemOf(await node.get("g/b"));
+    expect([code, detail]).to.deep.equal(["SOURCE_FAILED", "the origin's answer is larger than a value may be"]);
+  });
+
+  it("refuses an answer that changes to another protocol", async () => {
+    origin.answer = ({ socket }) =>
+      socket.end("HTTP/1.1 101 Switching Protocols\r\nConnection: upgrade\r\nUpgrade: x\r\n\r\n");
+    expect(problemOf(await node.get("g/a")).code).to.equal("SOURCE_FAILED");
+  });
+
+  it("refuses an answer that breaks off", async () => {
+    origin.answer = (request, response) => {
+      response.writeHead(200, { "content-length": 10 }).write("half", () => request.socket.destroy());
+    };
+    expect(problemOf(await node.get("g/a")).code).to.equal("SOURCE_FAILED");
+  });
+
+  it("asks only what the node allows", async () => {
+    cluster.documents.put("g", { source: { origin: { url: `${origin.url}other/` } } });
+    const problem = problemOf(await node.get("g/a"));
+    expect([problem.status, problem.code]).to.deep.equal([403, "FORBIDDEN"]);
+    expect(origin.asked).to.deep.equal([]);
+  });
+
+  it("serves a value above the bound, and keeps it not", async () => {
+    cluster.documents.put("g", { bytesMax: 10, source });
+    expect(await node.text("g/a")).to.equal("value of /files/a");
+    expect(await node.counts("g")).to.include({ entries: 0, bytes: 0, evictions: 0 });
+  });
+
+  it("loads a missing key once for all who ask at the same time", async () => {
+    const held = origin.hold();
+    const replies = Array.from({ length: 50 }, () => node.text("g/a"));
+    while ((await node.counts("g")).misses < 50) expect(origin.asked.length).to.be.below(2);
+    held[0]?.end("one");
+    expect(new Set(await Promise.all(replies))).to.deep.equal(new Set(["one"]));
+    expect(await node.counts("g")).to.include({ hits: 0, misses: 50, loads: 1, deduplicatedLoads: 49 });
+  });
+
+  it("lets a caller go when its own time is over", async () => {
+    const held = origin.hold();
+    const patient = node.text("g/a");
+    expect(problemOf(await node.get("g/a", { "balsa-timeout": "20ms" })).code).to.equal("TIMEOUT");
+    held[0]?.end("late");
+    expect(await patient).to.equal("late");
+  });
+
+  it("loads anew what was forgotten", async () => {
+    await node.get("g/a");
+    expect((await node.forget("g/a")).status).to.equal(204);
+    await node.get("g/a");
+    expect(origin.asked).to.have.length(2);
+  });
+
+  it("begins empty when the group changes, counts on, and is gone when it ends", async () => {
+    await node.get("g/a");
+    cluster.documents.put("g", { ttl: "1m", source });
+    expect(await node.counts("g")).to.include({ loads: 1, entries: 0, ttl: "1m" });
+    cluster.documents.put("g", null);
+    expect(problemOf(await node.get("g/a")).detail).to.equal("no such group: g");
+  });
+});

@@ -1,0 +1,227 @@
+/**
+ * @module
+ * Cache groups at several nodes: owners, copies, members that do not answer, and keys that all forget.
+ */
+
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
+import type { ClientRequest } from "node:http";
+import { createServer } from "node:https";
+import type { AddressInfo } from "node:net";
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { ownerOf } from "../../../../src/base/cache/owners.ts";
+import { NodeCallers } from "../../../../src/base/tls/node-callers.ts";
+import { silenceMs } from "../../../../src/server/cache/peers.ts";
+import { makeAuthority, makeNodeCertificate } from "../../../support/certificates.ts";
+import { type FakeClock, fakeClocks } from "../../../support/fake-clock.ts";
+import { problemOf } from "../../../support/server/client.ts";
+import { until, untilTrue } from "../../../support/until.ts";
+import type { PlayedServer } from "./played-server.ts";
+import { CacheCluster, type CacheNode } from "./support.ts";
+
+/** Counts the signs of life that requests of this process hear, from when it is made. */
+class SignsOfLife implements Disposable {
+  #heard = 0;
+
+  constructor() {
+    subscribe("http.client.request.start", this.#onStart);
+  }
+
+  /** Moves the clock in steps. After each, it waits until a sign was heard. */
+  async pass(clock: FakeClock, ms: number): Promise<void> {
+    const stepMs = silenceMs / 2;
+    for (let passedMs = 0; passedMs < ms; passedMs += stepMs) {
+      const before = this.#heard;
+      clock.tick(stepMs);
+      await untilTrue(`a sign of life after ${passedMs + stepMs} ms`, () => this.#heard > before);
+    }
+  }
+
+  [Symbol.dispose](): void {
+    unsubscribe("http.client.request.start", this.#onStart);
+  }
+
+  readonly #onStart = (message: unknown): void => {
+    const { request } = message as { readonly request: ClientRequest };
+    request.on("information", () => this.#heard++);
+  };
+}
+
+describe("http: cache groups of several nodes", () => {
+  const fakeClock = fakeClocks();
+  let cluster: CacheCluster;
+  let first: CacheNode;
+  let second: CacheNode;
+  let origin: PlayedServer;
+
+  beforeEach(async () => {
+    cluster = new CacheCluster();
+    origin = await cluster.addOrigin();
+    const { url } = origin;
+    [first, second] = [await cluster.addNode({ cacheOrigins: [url] }), await cluster.addNode({ cacheOrigins: [url] })];
+    cluster.documents.put("g", { source: { origin: { url } } });
+  });
+
+  afterEach(() => cluster.close());
+
+  function keysOf(id: string): string[] {
+    return Array.from({ length: 100 }, (_, at) => `k${at}`).filter((key) => ownerOf(key, cluster.members)?.id === id);
+  }
+
+  it("lets the owner load, and holds a key that is asked for again", async () => {
+    const key = cluster.keyOf("n2");
+    for (let time = 0; time < 4; time++) expect(await first.text(`g/${key}`)).to.equal(`value of /${key}`);
+    expect(origin.asked).to.have.length(1);
+    expect(await first.counts("g")).to.include({ hits: 2, misses: 2, loads: 0, peerLoads: 2, entries: 1 });
+    expect(await second.counts("g")).to.include({ hits: 0, misses: 0, loads: 1, entries: 1 });
+  });
+
+  it("shares what the owner's source fails with, and does not ask it again", async () => {
+    origin.answer = (_, response) => response.writeHead(500).end();
+    const problem = problemOf(await first.get(`g/${cluster.keyOf("n2")}`));
+    expect([problem.code, problem.detail]).to.deep.equal(["SOURCE_FAILED", "the origin answered 500"]);
+    origin.answer = (_, response) => response.writeHead(404).end();
+    expect((await first.get(`g/${cluster.keyOf("n2")}`)).status).to.equal(404);
+    expect(origin.asked).to.have.length(2);
+  });
+
+  it("waits for an owner whose source is slow, as long as it shows that it lives", async () => {
+    const key = cluster.keyOf("n2");
+    const clock = fakeClock();
+    using signs = new SignsOfLife();
+    const held = origin.hold();
+    const text = first.text(`g/${key}`);
+    await untilTrue("the owner's load", () => held.length === 1);
+    await signs.pass(clock, 3 * silenceMs);
+    held[0]?.end("slow");
+    expect(await text).to.equal("slow");
+    expect(origin.asked).to.have.length(1);
+    expect(await first.counts("g")).to.include({ loads: 0, peerErrors: 0 });
+  });
+
+  it("never hands on what another node asks", async () => {
+    const key = cluster.keyOf("n2");
+    expect((await first.get(`g/${key}`, { "balsa-cache-peer": "n2" })).status).to.equal(200);
+    expect(await first.counts("g")).to.include({ loads: 1, peerLoads: 0, hits: 0, misses: 0 });
+    expect(await second.counts("g")).to.include({ loads: 0 });
+  });
+
+  it("does not wait in a circle when two nodes take each other for the owner", async () => {
+    const key = cluster.keyOf("n2");
+    second.backend.members = () => cluster.members.filter(({ id }) => id === "n1");
+    expect(await Promise.all([first.text(`g/${key}`), second.text(`g/${key}`)])).to.deep.equal([
+      `value of /${key}`,
+      `value of /${key}`,
+    ]);
+  });
+
+  it("passes over an owner that is frozen, and asks it no more", async () => {
+    const frozen = await cluster.addFrozen("n3");
+    const key = cluster.keyOf("n3");
+    const clock = fakeClock();
+    const text = first.text(`g/${key}`);
+    await untilTrue("a request to the owner", () => frozen.asked.length === 1);
+    clock.tick(999);
+    expect(await first.counts("g")).to.include({ loads: 0, peerErrors: 0 });
+    clock.tick(1);
+    expect(await text).to.equal(`value of /${key}`);
+    expect(await first.counts("g")).to.include({ loads: 1, peerErrors: 1 });
+    // The clock stands still: a read that waited for the owner again would never end.
+    const other = keysOf("n3").find((each) => each !== key);
+    expect(await first.text(`g/${other}`)).to.equal(`value of /${other}`);
+    expect(frozen.asked.filter((path) => path !== "/livez")).to.deep.equal([`/_geecache/g/${key}`]);
+  });
+
+  it("passes over an owner that has ended, at once", async () => {
+    const key = cluster.keyOf("n2");
+    await second.server.stop(100);
+    expect(await first.text(`g/${key}`)).to.equal(`value of /${key}`);
+    expect(await first.counts("g")).to.include({ loads: 1, peerErrors: 1 });
+  });
+
+  it("forgets a key everywhere", async () => {
+    const key = cluster.keyOf("n2");
+    for (let time = 0; time < 3; time++) await first.get(`g/${key}`);
+    origin.answer = (_, response) => response.end("new");
+    expect((await second.forget(`g/${key}`)).status).to.equal(204);
+    expect(await first.text(`g/${key}`)).to.equal("new");
+    expect(await second.text(`g/${key}`)).to.equal("new");
+  });
+
+  it("forgets although a member has ended", async () => {
+    await second.server.stop(100);
+    expect((await first.forget("g/a")).status).to.equal(204);
+  });
+
+  it("names who may still have a key", async () => {
+    await cluster.addFrozen("n3");
+    const problem = problemOf(await first.forget("g/a"));
+    expect([problem.status, problem.code]).to.deep.equal([504, "TIMEOUT"]);
+    expect(problem.detail).to.match(/^n3 /);
+  });
+
+  it("tells a member that was away what it missed, before it asks it for anything", async () => {
+    const away = await cluster.addFrozen("n3");
+    const key = cluster.keyOf("n3");
+    for (const each of [key, "other"]) expect((await first.forget(`g/${each}`)).status).to.equal(504);
+    const heard: string[] = [];
+    away.answer = ({ method, url }, response) => {
+      heard.push(`${method} ${url}`);
+      response.writeHead(method === "DELETE" ? 204 : 200).end();
+    };
+    const isAsked = (): boolean => heard.some((line) => line.startsWith("GET /_geecache"));
+    for (let at = 0; !isAsked(); at++) await first.get(`g/later-${at}`);
+    expect(heard.slice(0, 3)).to.deep.equal(["GET /livez", `DELETE /_geecache/g/${key}`, "DELETE /_geecache/g/other"]);
+  });
+
+  it("lets many slow loads wait for a connection, and does not take their owner for dead", async () => {
+    const third = await cluster.addNode({ cacheOrigins: [origin.url], cacheConnectionsMax: 2 });
+    const owned = keysOf("n1").slice(0, 6);
+    const clock = fakeClock();
+    using signs = new SignsOfLife();
+    const held = origin.hold();
+    const texts = Promise.all(owned.map((key) => third.text(`g/${key}`)));
+    await until("six reads", async () => ((await third.counts("g")).misses === 6 ? true : undefined));
+    // One connection is for members. The last read waits for it much longer than an owner may be silent.
+    for (let loads = 1; loads <= owned.length; loads++) {
+      await untilTrue(`${loads} loads`, () => held.length >= loads);
+      await signs.pass(clock, silenceMs / 2);
+      expect(held).to.have.length(loads);
+      held.at(-1)?.end("slow");
+    }
+    expect(await texts).to.deep.equal(owned.map(() => "slow"));
+    expect(await third.counts("g")).to.include({ loads: 0, peerLoads: 6, peerErrors: 0 });
+  });
+
+  it("sends the caller's token along", async () => {
+    const seen: (string | undefined)[] = [];
+    await cluster.addPlayed("n3", ({ headers }, response) => {
+      seen.push(headers.authorization);
+      response.end("owned");
+    });
+    expect((await first.get(`g/${cluster.keyOf("n3")}`, { authorization: "Bearer x" })).body.toString()).to.equal(
+      "owned",
+    );
+    expect(seen).to.deep.equal(["Bearer x"]);
+  });
+
+  it("asks with TLS where the nodes have it, and shows this node's certificate", async () => {
+    const nodes = makeAuthority("nodes");
+    const [own, other] = [makeNodeCertificate(nodes, "n1"), makeNodeCertificate(nodes, "n3")];
+    const callers = new NodeCallers(nodes.cert);
+    const options = { cert: other.cert, key: other.key, ca: nodes.cert, requestCert: true, rejectUnauthorized: false };
+    const secure = createServer(options, ({ socket }, response) => response.end(`asked by ${callers.idOf(socket)}`));
+    await new Promise<void>((resolve) => {
+      secure.listen(0, "127.0.0.1", resolve);
+    });
+    const { port } = secure.address() as AddressInfo;
+    cluster.members.push({ id: "n3", httpAddr: `127.0.0.1:${port}` });
+    first.backend.tls = { mode: "both", credentials: { cert: own.cert, key: own.key, ca: nodes.cert } };
+    expect(await first.text(`g/${cluster.keyOf("n3")}`)).to.equal("asked by n1");
+    // Of those that have none yet, too.
+    expect(await first.text(`g/${cluster.keyOf("n2")}`)).to.match(/^value of/);
+    expect(await first.counts("g")).to.include({ loads: 0, peerLoads: 2 });
+    secure.close();
+    secure.closeAllConnections();
+  });
+});

@@ -1,0 +1,26 @@
+import { expect } from "chai";
+import type { MainToIngress } from "../../../../src/actors/protocol/main-ingress.ts";
+import { ProgramLoads } from "../../../../src/server/cache/program-loads.ts";
+
+describe("loads by a function of the program", () => {
+  it("keep nothing of one that is late, and give its value to no other", async () => {
+    let tell: (messages: readonly MainToIngress[], frameBytes: number) => void = () => undefined;
+    const loads = new ProgramLoads({
+      send: () => undefined,
+      close: () => undefined,
+      onMessages: (listener) => {
+        tell = listener;
+      },
+    });
+
+    const late = loads.load("g", "a", 0).catch((error: unknown) => error);
+    expect(loads.size).to.equal(1);
+    expect(await late).to.include({ code: "TIMEOUT" });
+    expect(loads.size).to.equal(0);
+
+    const again = loads.load("g", "a", 60_000);
+    for (const loadId of [1, 2]) tell([{ kind: "valueLoaded", loadId, value: Uint8Array.of(loadId) }], 0);
+    expect(await again).to.deep.equal(Uint8Array.of(2));
+    expect(loads.size).to.equal(0);
+  });
+});

@@ -1,0 +1,154 @@
+/**
+ * @module
+ * Nodes that share cache groups: real HTTP servers of one process, with everything behind them played by the test.
+ */
+
+import type { Effects } from "../../../../src/actors/ingress/outbox.ts";
+import type { IngressRequest } from "../../../../src/actors/ingress/request.ts";
+import { Settings } from "../../../../src/actors/ingress/settings.ts";
+import type { IngressInput } from "../../../../src/actors/ingress/step.ts";
+import type { Ticket } from "../../../../src/actors/ingress/ticket.ts";
+import type { WireSetting } from "../../../../src/actors/protocol/store-ingress.ts";
+import { ownerOf } from "../../../../src/base/cache/owners.ts";
+import type { PortTls } from "../../../../src/base/tls/mode.ts";
+import type { GroupCounts } from "../../../../src/server/cache/group.ts";
+import type { CacheMember } from "../../../../src/server/cache/peers.ts";
+import type { HttpOptions } from "../../../../src/server/http/exchange/options.ts";
+import { HttpServer } from "../../../../src/server/http/server.ts";
+import { ask, type Reply } from "../../../support/server/client.ts";
+import { ManualBackend, manualOptions } from "../../../support/server/manual-backend.ts";
+import { Stepper, store } from "../../../support/server/stepper.ts";
+import { type Answer, PlayedServer } from "./played-server.ts";
+
+/** The groups of the cluster, as each node knows them. */
+export class Documents extends Settings {
+  #lastIndex = 0;
+
+  /** Null ends the group. */
+  put(name: string, settings: object | null): void {
+    const appliedIndex = ++this.#lastIndex;
+    const value = settings && Buffer.from(JSON.stringify(settings));
+    const change: WireSetting = ["caches", Buffer.from(name), value, appliedIndex];
+    this.take({ kind: "settingsChanged", whole: false, settings: [change], appliedIndex });
+  }
+}
+
+/** No request is late here because the machine is busy. */
+const patient = { headersTimeoutMs: 10_000, requestTimeoutMs: 10_000 };
+
+class CacheBackend extends ManualBackend {
+  override readonly settings: Documents;
+  readonly #members: readonly CacheMember[];
+  /** Has the requests that wait for settings. */
+  readonly #stepper = new Stepper();
+  /** Of both ports. */
+  tls: PortTls = { mode: "off" };
+
+  constructor(settings: Documents, members: readonly CacheMember[]) {
+    super();
+    this.settings = settings;
+    this.#members = members;
+    settings.onChange("caches", () => this.#turn());
+  }
+
+  override submit(ticket: Ticket, request: IngressRequest, deadlineMs: number): void {
+    if (request.kind !== "settings") return super.submit(ticket, request, deadlineMs);
+    this.#turn({ kind: "request", ticket, request, deadlineMs });
+    setTimeout(() => this.#answer(this.#stepper.tickAt(deadlineMs)), deadlineMs - performance.now()).unref();
+  }
+
+  #turn(...inputs: readonly IngressInput[]): void {
+    const { appliedIndex } = this.settings;
+    const known = store({ kind: "settingsChanged", whole: false, settings: [], appliedIndex });
+    setImmediate(() => this.#answer(this.#stepper.turn(known, ...inputs)));
+  }
+
+  #answer({ answers }: Effects): void {
+    for (const { ticket, outcome } of answers) ticket.onOutcome(outcome, null);
+  }
+
+  override credentialsOf(): PortTls {
+    return this.tls;
+  }
+
+  override members(): readonly CacheMember[] {
+    return this.#members;
+  }
+}
+
+export class CacheNode {
+  readonly id: string;
+  readonly backend: CacheBackend;
+  readonly server: HttpServer;
+  port = 0;
+
+  constructor(id: string, backend: CacheBackend, options: Partial<HttpOptions>) {
+    this.id = id;
+    this.backend = backend;
+    this.server = new HttpServer(backend, { ...manualOptions, ...patient, ...options, nodeId: id });
+  }
+
+  get(path: string, headers: Record<string, string> = {}): Promise<Reply> {
+    return ask(this.port, "GET", `/_geecache/${path}`, { headers });
+  }
+
+  async text(path: string): Promise<string> {
+    const { status, body } = await this.get(path);
+    return status === 200 ? body.toString() : String(status);
+  }
+
+  forget(path: string, headers: Record<string, string> = {}): Promise<Reply> {
+    return ask(this.port, "DELETE", `/_geecache/${path}`, { headers });
+  }
+
+  async counts(group: string): Promise<GroupCounts> {
+    return JSON.parse((await ask(this.port, "GET", `/cache/${group}`)).body.toString()) as GroupCounts;
+  }
+}
+
+/** Members of one cluster, n1 and so on; what is made here ends with `close`. */
+export class CacheCluster {
+  readonly documents: Documents = new Documents();
+  readonly members: CacheMember[] = [];
+  readonly nodes: CacheNode[] = [];
+  readonly #servers: PlayedServer[] = [];
+
+  /** `documents`: for a node that learns of changes later than the others. */
+  async addNode(options: Partial<HttpOptions> = {}, documents: Documents = this.documents): Promise<CacheNode> {
+    const node = new CacheNode(`n${this.nodes.length + 1}`, new CacheBackend(documents, this.members), options);
+    node.port = await node.server.listen("127.0.0.1", 0);
+    this.members.push({ id: node.id, httpAddr: `127.0.0.1:${node.port}` });
+    this.nodes.push(node);
+    return node;
+  }
+
+  /** By default, each path has a value of its own. */
+  async addOrigin(answer: Answer = ({ url }, response) => response.end(`value of ${url}`)): Promise<PlayedServer> {
+    const server = new PlayedServer(answer);
+    this.#servers.push(server);
+    await server.listen();
+    return server;
+  }
+
+  /** A member that the test plays. */
+  async addPlayed(id: string, answer: Answer): Promise<PlayedServer> {
+    const server = await this.addOrigin(answer);
+    this.members.push({ id, httpAddr: server.host });
+    return server;
+  }
+
+  /** A member that takes connections and never answers, as a process that was stopped. */
+  addFrozen(id: string): Promise<PlayedServer> {
+    return this.addPlayed(id, () => undefined);
+  }
+
+  /** A key that this member owns. */
+  keyOf(id: string): string {
+    for (let at = 0; ; at++) if (ownerOf(`k${at}`, this.members)?.id === id) return `k${at}`;
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.nodes.map((node) => node.server.stop(100)));
+    for (const server of this.#servers) server.end();
+  }
+}

@@ -1,0 +1,137 @@
+import { once } from "node:events";
+import { connect as connectPlain, type Socket } from "node:net";
+import { type ConnectionOptions, connect, type TLSSocket } from "node:tls";
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import type { HttpOptions } from "../../../../src/server/http/exchange/options.ts";
+import { HttpServer } from "../../../../src/server/http/server.ts";
+import { makeAuthority, makeNodeCertificate } from "../../../support/certificates.ts";
+import { ManualBackend, manualOptions } from "../../../support/server/manual-backend.ts";
+
+const request = "GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n";
+
+describe("http: a port with TLS", () => {
+  const authority = makeAuthority();
+  const [first, second, client] = ["n1", "n1", "client"].map((name) => makeNodeCertificate(authority, name));
+  const credentials = { cert: first?.cert ?? "", key: first?.key ?? "" };
+  let server: HttpServer;
+  let port: number;
+  let sockets: Socket[];
+  let warnings: string[];
+
+  beforeEach(() => {
+    sockets = [];
+    warnings = [];
+  });
+
+  afterEach(async () => {
+    for (const socket of sockets) socket.destroy();
+    await server.stop(0);
+  });
+
+  async function serve(mode: "both" | "required", changes: Partial<HttpOptions> = {}): Promise<void> {
+    const backend = new ManualBackend();
+    Object.assign(backend, { warn: (message: string) => void warnings.push(message) });
+    server = new HttpServer(backend, { ...manualOptions, tls: { mode, credentials }, ...changes });
+    port = await server.listen("127.0.0.1", 0);
+  }
+
+  function plain(): Socket {
+    const socket = connectPlain(port, "127.0.0.1").on("error", () => undefined);
+    sockets.push(socket);
+    return socket;
+  }
+
+  async function secure(options: ConnectionOptions = {}): Promise<TLSSocket> {
+    const socket = connect({ port, host: "localhost", ca: authority.cert, ...options });
+    sockets.push(socket);
+    await once(socket, "secureConnect");
+    return socket;
+  }
+
+  async function answerOn(socket: Socket): Promise<string> {
+    socket.write(request);
+    return String((await once(socket, "data"))[0]);
+  }
+
+  /** All that comes until the other side closes. */
+  async function restOf(socket: Socket): Promise<string> {
+    let text = "";
+    for await (const chunk of socket) text += String(chunk);
+    return text;
+  }
+
+  it("takes plain connections beside those with TLS, if it may", async () => {
+    await serve("both");
+    const [open, encrypted] = [plain(), await secure()];
+    for (const socket of [open, encrypted, open, encrypted]) expect(await answerOn(socket)).match(/^HTTP\/1\.1 200 /);
+    expect(server.connections).equal(2);
+  });
+
+  it("tells a client without TLS what to do, where TLS is required", async () => {
+    await serve("required");
+    const socket = plain();
+    // More than is read of it.
+    socket.write(`PUT /key/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 500000\r\n\r\n${"x".repeat(500_000)}`);
+    expect(await restOf(socket)).match(/^HTTP\/1\.1 400 [^]*Connection: close[^]*takes TLS only: ask for https:/);
+    expect(await answerOn(await secure())).match(/^HTTP\/1\.1 200 /);
+  });
+
+  it("closes what begins no request in time", async () => {
+    await serve("required", { handshakeTimeoutMs: 50 });
+    const stalled = plain();
+    stalled.write(Buffer.from([22, 3, 1]));
+    expect([await restOf(plain()), await restOf(stalled)]).deep.equal(["", ""]);
+    await server.stop(0);
+    await serve("both", { handshakeTimeoutMs: 50 });
+    expect(await restOf(plain())).match(/^HTTP\/1\.1 408 /);
+  });
+
+  it("lets go of a client that closes before it has asked for anything", async () => {
+    await serve("both", { handshakeTimeoutMs: 60_000 });
+    const [mute, begun] = [plain(), plain()];
+    mute.end();
+    begun.end(Buffer.from([22, 3, 1]));
+    await Promise.all([restOf(mute), restOf(begun)]);
+    const socket = await secure();
+    while (server.connections > 1) await answerOn(socket);
+  });
+
+  it("does not wait for a handshake when it stops", async () => {
+    await serve("required", { handshakeTimeoutMs: 60_000 });
+    const stalled = plain();
+    stalled.write(Buffer.from([22, 3, 1]));
+    expect(await answerOn(await secure())).match(/^HTTP\/1\.1 200 /);
+    await server.stop(60_000);
+    expect(await restOf(stalled)).equal("");
+    expect(warnings, "of what this node has ended itself").deep.equal([]);
+  });
+
+  it("takes up other credentials for new connections, and goes on with the old ones", async () => {
+    await serve("required");
+    const before = await secure();
+    server.setCredentials({ cert: second?.cert ?? "", key: second?.key ?? "" });
+    const after = await secure();
+    const shown = [before, after].map((socket) => socket.getPeerX509Certificate()?.fingerprint256);
+    expect(shown).deep.equal([first?.certificate.fingerprint256, second?.certificate.fingerprint256]);
+    for (const socket of [before, after]) expect(await answerOn(socket)).match(/^HTTP\/1\.1 200 /);
+  });
+
+  it("asks for a certificate where authorities are named, and requires none", async () => {
+    await serve("required", { peerAuthorities: authority.cert });
+    for (const options of [{}, { cert: client?.cert, key: client?.key }] as readonly ConnectionOptions[])
+      expect(await answerOn(await secure(options))).match(/^HTTP\/1\.1 200 /);
+  });
+
+  it("speaks TLS 1.2 and newer, and says why a handshake failed, not for each", async () => {
+    await serve("required");
+    expect((await secure({ maxVersion: "TLSv1.2" })).getProtocol()).equal("TLSv1.2");
+    const old: ConnectionOptions = { minVersion: "TLSv1", maxVersion: "TLSv1.1", ciphers: "DEFAULT@SECLEVEL=0" };
+    for (let times = 0; times < 3; times++) {
+      const failure = await secure(old).catch((cause: unknown) => cause);
+      expect(String(failure)).match(/alert protocol version/);
+    }
+    expect(warnings).have.length(1);
+    expect(warnings[0]).match(/^a TLS handshake with 127\.0\.0\.1 failed: unsupported protocol$/);
+  });
+});

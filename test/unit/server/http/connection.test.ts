@@ -1,0 +1,263 @@
+import { Socket } from "node:net";
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { Connection } from "../../../../src/server/http/connection/connection.ts";
+import { HttpServer } from "../../../../src/server/http/server.ts";
+import { fakeClocks } from "../../../support/fake-clock.ts";
+import { ask, exchangeRaw, RawConnection } from "../../../support/server/client.ts";
+import { ManualBackend, manualOptions } from "../../../support/server/manual-backend.ts";
+import { describeEachWay } from "../../../support/server/ways.ts";
+
+const host = "Host: localhost\r\n";
+const deletion = `DELETE /key/a HTTP/1.1\r\n${host}\r\n`;
+/** More than may wait behind an earlier one. */
+const many = 40;
+const takenMax = 1 + manualOptions.pipelinedMax;
+
+describeEachWay("http: a connection with many requests at once", () => {
+  let backend: ManualBackend;
+  let server: HttpServer;
+  let port: number;
+  let answered: number;
+  let aheadMax: number;
+
+  async function serve(headersTimeoutMs: number): Promise<void> {
+    backend = new ManualBackend();
+    server = new HttpServer(backend, { ...manualOptions, headersTimeoutMs, requestTimeoutMs: 20_000 });
+    port = await server.listen("127.0.0.1", 0);
+  }
+
+  beforeEach(async () => {
+    await serve(20_000);
+    answered = 0;
+    aheadMax = 0;
+  });
+
+  afterEach(() => server.stop(0));
+
+  /** Each with its own revision, from 1. */
+  function answerAll(): void {
+    while (answered < backend.submitted.length) {
+      answered++;
+      const requestId = backend.submitted[answered - 1]?.requestId ?? 0;
+      backend.answer(requestId, { kind: "applied", revision: answered, result: { kind: "deleted", deleted: 0 } });
+    }
+  }
+
+  function answerAsTheyCome(): void {
+    backend.onSubmit = () => {
+      aheadMax = Math.max(aheadMax, backend.submitted.length - answered);
+      setImmediate(answerAll);
+    };
+  }
+
+  function submitted(count: number): Promise<void> {
+    return new Promise((resolve) => {
+      backend.onSubmit = () => {
+        if (backend.submitted.length === count) resolve();
+      };
+    });
+  }
+
+  const revisionsIn = (reply: string): number[] =>
+    [...reply.matchAll(/Balsa-Revision: (\d+)/g)].map(([, revision]) => Number(revision));
+  const upTo = (count: number): number[] => Array.from({ length: count }, (_, at) => at + 1);
+
+  it("answers all of them in order, and takes no more at a time than its bound", async () => {
+    answerAsTheyCome();
+    const connection = new RawConnection(port);
+    connection.socket.write(deletion.repeat(many));
+    expect(revisionsIn(await connection.until("Balsa-Revision", many))).to.deep.equal(upTo(many));
+    expect(aheadMax).to.equal(takenMax);
+    connection.socket.write(deletion);
+    await connection.until("Balsa-Revision", many + 1);
+    connection.socket.destroy();
+  });
+
+  it("answers those of a client that has closed its half", async () => {
+    answerAsTheyCome();
+    const connection = new RawConnection(port);
+    connection.socket.end(deletion.repeat(many));
+    expect(revisionsIn(await connection.closed())).to.deep.equal(upTo(many));
+  });
+
+  it("leaves the socket unread while they wait", async () => {
+    const connection = new RawConnection(port);
+    const taken = submitted(takenMax);
+    // More than the system's buffers hold: the rest stays with the client.
+    connection.socket.write(Buffer.alloc(400_000 * deletion.length, deletion));
+    await taken;
+    for (let round = 0; round < 5; round++) await ask(port, "GET", "/livez");
+    expect(connection.socket.writableLength).to.be.above(0);
+    expect(backend.submitted.length).to.equal(takenMax);
+    connection.socket.destroy();
+  });
+
+  it("takes a body that comes in pieces when its turn has come", async () => {
+    answerAsTheyCome();
+    const connection = new RawConnection(port);
+    const body = "x".repeat(400);
+    const put = `PUT /key/a HTTP/1.1\r\n${host}Content-Length: ${2 * body.length}\r\n\r\n${body}`;
+    connection.socket.write(deletion.repeat(many) + put);
+    await connection.until("Balsa-Revision", many);
+    connection.socket.write(body + deletion);
+    expect(revisionsIn(await connection.until("Balsa-Revision", many + 2))).to.deep.equal(upTo(many + 2));
+    connection.socket.destroy();
+  });
+
+  it("asks the node in the order in which they came, and for a read only once the writes before it are answered", async () => {
+    const connection = new RawConnection(port);
+    const put = `PUT /key/a HTTP/1.1\r\n${host}Content-Length: 1\r\n\r\nx`;
+    const read = `GET /key/a HTTP/1.1\r\n${host}\r\n`;
+    const written = submitted(3);
+    connection.socket.write(put + deletion + put + read + read + deletion);
+    await written;
+    const kinds = (): string[] =>
+      backend.submitted.map(({ request }) => (request.kind === "write" ? request.operation.kind : request.kind));
+    expect(kinds()).to.deep.equal(["put", "delete", "put"]);
+    const wereRead = submitted(5);
+    answerAll();
+    await wereRead;
+    expect(kinds().slice(3)).to.deep.equal(["read", "read"]);
+    const deleted = submitted(6);
+    for (const { requestId } of backend.submitted.slice(3)) backend.answer(requestId, { kind: "readable" });
+    await deleted;
+    expect(kinds().slice(5)).to.deep.equal(["delete"]);
+    connection.socket.destroy();
+  });
+
+  it("takes a body whose pieces came while an earlier request waited", async () => {
+    const connection = new RawConnection(port);
+    // The server reads each piece before it answers what came later on another connection.
+    const say = async (piece: string): Promise<void> => {
+      connection.socket.write(piece);
+      await ask(port, "GET", "/livez");
+    };
+    await say(deletion);
+    await say(`${deletion.repeat(takenMax + 1)}PUT /key/a HTTP/1.1\r\n${host}Content-Length: 3\r\n\r\n1`);
+    await say("2");
+    answerAll();
+    await say("3");
+    answerAsTheyCome();
+    answerAll();
+    await connection.until("Balsa-Revision", takenMax + 3);
+    const last = backend.submitted.at(-1)?.request;
+    expect(last).to.have.nested.property("operation.value").that.deep.equals(Buffer.from("123"));
+    connection.socket.destroy();
+  });
+
+  it("answers all that came ahead of what cannot be parsed, then says so", async () => {
+    answerAsTheyCome();
+    const reply = await exchangeRaw(port, `${deletion.repeat(many)}nonsense\r\n\r\n`);
+    expect(revisionsIn(reply)).to.deep.equal(upTo(many));
+    expect(reply).to.match(/HTTP\/1\.1 400 Bad Request\r\n[^]*"code":"BAD_REQUEST"[^}]*}$/);
+  });
+
+  it("says once that the last of them broke off", async () => {
+    answerAsTheyCome();
+    const broken = `PUT /key/a HTTP/1.1\r\n${host}Transfer-Encoding: chunked\r\n\r\nzz\r\n`;
+    const reply = await exchangeRaw(port, deletion.repeat(many) + broken);
+    expect(revisionsIn(reply)).to.deep.equal(upTo(many));
+    expect(reply.split("HTTP/1.1 400").length - 1).to.equal(1);
+    expect(backend.submitted.length).to.equal(many);
+  });
+
+  it("does not blame the client for a request that it has not read", async () => {
+    await server.stop(0);
+    await serve(manualOptions.headersTimeoutMs);
+    const connection = new RawConnection(port);
+    const taken = submitted(takenMax);
+    connection.socket.write(`${deletion.repeat(many)}DELETE /key/a HTTP/1.1\r\n`);
+    await taken;
+    // One that is really slow is told so: by then the other would have been, too.
+    expect(await exchangeRaw(port, "DELETE /key/a HTTP/1.1\r\n")).to.match(/^HTTP\/1\.1 408 /);
+    answerAsTheyCome();
+    answerAll();
+    connection.socket.write(`${host}\r\n`);
+    expect(revisionsIn(await connection.until("Balsa-Revision", many + 1))).to.deep.equal(upTo(many + 1));
+    expect(connection.received).to.not.include("408");
+    connection.socket.destroy();
+  });
+});
+
+describeEachWay("http: a client that waits for 100 Continue", () => {
+  let backend: ManualBackend;
+  let server: HttpServer;
+  let port: number;
+
+  beforeEach(async () => {
+    backend = new ManualBackend();
+    server = new HttpServer(backend, manualOptions);
+    port = await server.listen("127.0.0.1", 0);
+  });
+
+  afterEach(() => server.stop(0));
+
+  const expecting = "Expect: 100-continue\r\n";
+  const refused: readonly (readonly [what: string, status: number, line: string, fields?: string])[] = [
+    ["an unknown path", 404, "PUT /kye/a"],
+    ["a method that the path does not take", 405, "POST /key/a"],
+    ["a malformed key", 400, "PUT /key/%zz"],
+    ["an unknown parameter", 400, "PUT /key/a?tll=30s"],
+    ["another Host", 421, "PUT http://evil.example/key/a"],
+    ["another site", 403, "PUT /key/a", "Origin: http://evil.example\r\n"],
+    ["a malformed field", 400, "PUT /key/a", "Balsa-Timeout: soon\r\n"],
+    ["a precondition that is none", 400, "PUT /key/a", "If-None-Match: 3\r\n"],
+    ["a part of a value", 400, "PUT /key/a", "Content-Range: bytes 5-8/9\r\n"],
+    ["an encoded body", 415, "PUT /key/a", "Content-Encoding: gzip\r\n"],
+    ["a body that is encoded on its way", 415, "PUT /key/a", "Transfer-Encoding: gzip, chunked\r\n"],
+    ["too large a body", 413, "PUT /key/a", "Content-Length: 1001\r\n"],
+    ["a member that cannot be", 404, "POST /cluster/members/a%20b/promote"],
+  ];
+
+  for (const [what, status, line, fields = ""] of refused) {
+    it(`is answered ${status} at once: ${what}`, async () => {
+      const length = /^(?:Content-Length|Transfer)/.test(fields) ? "" : "Content-Length: 4\r\n";
+      const connection = new RawConnection(port);
+      connection.socket.write(`${line} HTTP/1.1\r\n${host}${expecting}${length}${fields}\r\n`);
+      const reply = await connection.until('"outcome"');
+      expect(reply).to.match(new RegExp(`^HTTP/1\\.1 ${status} [^]*\\r\\nConnection: close\\r\\n`));
+      connection.socket.end();
+      await connection.closed();
+    });
+  }
+
+  it("is told to go on when its body is wanted", async () => {
+    const connection = new RawConnection(port);
+    connection.socket.write(`PUT /key/a HTTP/1.1\r\n${host}${expecting}Content-Length: 4\r\n\r\n`);
+    expect(await connection.until("\r\n\r\n")).to.equal("HTTP/1.1 100 Continue\r\n\r\n");
+    backend.onSubmit = () => {
+      setImmediate(() => backend.answer(1, { kind: "applied", revision: 7, result: { kind: "put", modRevision: 7 } }));
+    };
+    connection.socket.write("body");
+    expect(await connection.until('"7"')).to.match(/HTTP\/1\.1 204 /);
+    connection.socket.destroy();
+  });
+
+  it("is told so in its turn behind other requests", async () => {
+    const connection = new RawConnection(port);
+    const submitted = new Promise<void>((resolve) => {
+      backend.onSubmit = resolve;
+    });
+    connection.socket.write(`${deletion}PUT /key/a HTTP/1.1\r\n${host}${expecting}Content-Length: 4\r\n\r\n`);
+    await submitted;
+    backend.answer(1, { kind: "applied", revision: 1, result: { kind: "deleted", deleted: 0 } });
+    expect(await connection.until("100 Continue")).to.match(/^HTTP\/1\.1 204 [^]*HTTP\/1\.1 100 Continue/);
+    connection.socket.destroy();
+  });
+});
+
+describe("http: the silence of a connection", () => {
+  const useFakeClock = fakeClocks({ withNow: true });
+
+  it("is measured from when HTTP can be spoken, not from the beginning of a handshake", () => {
+    const clock = useFakeClock();
+    const options = { pipelinedMax: 1, onTurn: () => undefined };
+    const connection = new Connection(new Socket(), options);
+    clock.tick(300);
+    expect(connection.silentMs(performance.now())).to.equal(300);
+    connection.open(new Socket());
+    clock.tick(20);
+    expect(connection.silentMs(performance.now())).to.equal(20);
+  });
+});

@@ -1,0 +1,99 @@
+import { expect } from "chai";
+import { afterEach, beforeEach, it } from "mocha";
+import { HttpServer } from "../../../../src/server/http/server.ts";
+import { ask, exchangeRaw, problemOf, RawConnection } from "../../../support/server/client.ts";
+import { ManualBackend, manualOptions } from "../../../support/server/manual-backend.ts";
+import { describeEachWay } from "../../../support/server/ways.ts";
+
+const host = "Host: localhost\r\n";
+const read = `GET /key/a?level=stale HTTP/1.1\r\n${host}\r\n`;
+const refusedConnectionsMax = 5;
+
+describeEachWay("http: more connections than are served", () => {
+  let backend: ManualBackend;
+  let server: HttpServer;
+  let port: number;
+  let served: RawConnection;
+
+  /** The only place is taken. */
+  beforeEach(async () => {
+    backend = new ManualBackend();
+    const limits = { connectionsMax: 1, refusedConnectionsMax, headersTimeoutMs: 20_000, requestTimeoutMs: 20_000 };
+    server = new HttpServer(backend, { ...manualOptions, ...limits });
+    port = await server.listen("127.0.0.1", 0);
+    served = new RawConnection(port);
+    served.socket.write(read);
+    await served.until("KEY_NOT_FOUND");
+  });
+
+  afterEach(() => server.stop(0));
+
+  it("refuses requests, and goes on with the connection that is served", async () => {
+    expect(await exchangeRaw(port, read)).to.match(
+      /^HTTP\/1\.1 503 [^]*Retry-After: 1\r\n[^]*Connection: close\r\n[^]*"code":"OVERLOADED"/,
+    );
+    for (const [method, path] of [
+      ["PUT", "/key/a"],
+      ["GET", "/watch?key=a"],
+      ["POST", "/cluster/members"],
+      ["DELETE", "/cluster/members/n1"],
+      ["GET", "/nowhere"],
+    ] as const)
+      expect(problemOf(await ask(port, method, path)).code, path).to.equal("OVERLOADED");
+    expect(backend.submitted).to.deep.equal([]);
+    served.socket.write(read);
+    await served.until("KEY_NOT_FOUND", 2);
+  });
+
+  it("still answers who asks how the node and its cluster are", async () => {
+    backend.metrics = async () => ({ contentType: "text/plain", text: "up 1\n" });
+    backend.onSubmit = () => backend.answer(1, { kind: "done", created: false, body: { members: [] } });
+    const answers = {
+      "/livez": { live: true },
+      "/readyz": { ready: false, checks: backend.readiness() },
+      "/status": {},
+      "/cluster/members": { members: [] },
+    };
+    for (const [path, body] of Object.entries(answers)) {
+      const reply = await ask(port, "GET", path);
+      expect([path, reply.headers.connection]).to.deep.equal([path, "close"]);
+      expect(JSON.parse(reply.body.toString())).to.deep.equal(body);
+    }
+    expect((await ask(port, "GET", "/metrics")).body.toString()).to.equal("up 1\n");
+    expect((await ask(port, "HEAD", "/livez?")).status).to.equal(200);
+  });
+
+  it("takes one request of each", async () => {
+    const reply = await exchangeRaw(port, `GET /livez HTTP/1.1\r\n${host}\r\nDELETE /key/a HTTP/1.1\r\n${host}\r\n`);
+    expect(reply).to.match(/^HTTP\/1\.1 200 [^]*Connection: close[^]*{"live":true}$/);
+    expect(backend.submitted).to.deep.equal([]);
+  });
+
+  it("ends those that do not ask in time, and tells why if they had begun", async () => {
+    const silent = new RawConnection(port);
+    const slow = new RawConnection(port);
+    slow.socket.write("GET /livez HTTP/1.1\r\n");
+    expect(await silent.closed()).to.equal("");
+    expect(await slow.closed()).to.match(/^HTTP\/1\.1 503 [^]*"code":"OVERLOADED"/);
+  });
+
+  it("keeps few of those that say nothing, and answers the newest", async () => {
+    const silent = Array.from({ length: 4 * refusedConnectionsMax }, () => new RawConnection(port));
+    const reply = await ask(port, "GET", "/livez");
+    expect(reply.status).to.equal(200);
+    expect(server.connections).to.be.at.most(1 + refusedConnectionsMax);
+    for (const { socket } of silent) socket.destroy();
+  });
+
+  it("serves one that asks when a place has become free", async () => {
+    const guest = new RawConnection(port);
+    // Once a later one is answered, this one has been accepted.
+    await ask(port, "GET", "/livez");
+    served.socket.end();
+    await served.closed();
+    guest.socket.write(read);
+    await guest.until("KEY_NOT_FOUND");
+    guest.socket.write(read);
+    expect(await guest.until("KEY_NOT_FOUND", 2)).not.to.include("Connection: close");
+  });
+});

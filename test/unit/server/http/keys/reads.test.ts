@@ -1,0 +1,52 @@
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { giveWay } from "../../../../../src/server/service/reads.ts";
+import { fakeClocks } from "../../../../support/fake-clock.ts";
+import { ask } from "../../../../support/server/client.ts";
+import { FakeNode } from "../../../../support/server/fake-node.ts";
+import { untilTrue } from "../../../../support/until.ts";
+
+describe("http: long reads beside others", () => {
+  const useFakeClock = fakeClocks();
+  let node: FakeNode;
+
+  beforeEach(async () => {
+    node = await FakeNode.start();
+  });
+
+  afterEach(() => node.stop());
+
+  it("wait a moment each step while somebody waits for the node behind", async () => {
+    const clock = useFakeClock();
+    let goesOn = false;
+    const step = giveWay({ waiting: 1 }).then(() => {
+      goesOn = true;
+    });
+    await new Promise(setImmediate);
+    expect(goesOn).to.equal(false);
+    clock.tick(1);
+    await step;
+  });
+
+  it("go on at once when nobody does", async () => {
+    const clock = useFakeClock();
+    const step = giveWay({ waiting: 0 });
+    expect(clock.countTimers()).to.equal(0);
+    await step;
+  });
+
+  it("come to their end although a write never does", async () => {
+    const pairs = Object.fromEntries(Array.from({ length: 1_000 }, (_, at) => [`many/${at}`, "v"]));
+    await ask(node.port, "POST", "/key", { body: JSON.stringify(pairs) });
+    let proposed = false;
+    node.onMessage = ({ kind }) => {
+      proposed ||= kind === "propose";
+      return kind === "propose";
+    };
+    const write = ask(node.port, "PUT", "/key/a", { body: "a", headers: { "balsa-timeout": "2s" } });
+    await untilTrue("the write is proposed", () => proposed);
+    const { status, body } = await ask(node.port, "GET", "/keys?prefix=many/&limit=1000&level=stale");
+    expect([status, JSON.parse(body.toString()).items.length]).to.deep.equal([200, 1_000]);
+    expect((await write).status).to.be.oneOf([503, 504]);
+  });
+});

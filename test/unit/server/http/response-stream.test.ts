@@ -1,0 +1,74 @@
+import { EventEmitter } from "node:events";
+import { setImmediate } from "node:timers/promises";
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import type { Exchange } from "../../../../src/server/http/exchange/exchange.ts";
+import { AnswerStream } from "../../../../src/server/http/exchange/response-stream.ts";
+import { fakeClocks } from "../../../support/fake-clock.ts";
+
+const stallMs = 60;
+
+/** A client that takes nothing until it is told to. */
+class StalledClient extends EventEmitter {
+  readonly destroyed = false;
+  written = 0;
+  cuts = 0;
+  finished = false;
+
+  write(bytes: Uint8Array): boolean {
+    this.written += bytes.length;
+    return false;
+  }
+
+  get exchange(): Exchange {
+    const double = {
+      response: this,
+      request: { socket: { destroyed: false } },
+      begin: () => undefined,
+      finish: () => {
+        this.finished = true;
+      },
+      cut: () => {
+        this.cuts++;
+      },
+    };
+    return double as unknown as Exchange;
+  }
+}
+
+describe("an answer in pieces", () => {
+  const useFakeClock = fakeClocks();
+
+  it("goes on as long as its client takes some of it, however slowly", async () => {
+    const client = new StalledClient();
+    const stream = new AnswerStream(client.exchange, 200, [], stallMs);
+    const clock = useFakeClock();
+    const writing = stream.write(Buffer.alloc(160 * 1024));
+    for (let piece = 0; piece < 10; piece++) {
+      clock.tick(stallMs - 1);
+      client.emit("drain");
+      await setImmediate();
+    }
+    expect(await writing).to.equal(true);
+    expect(client.written).to.equal(160 * 1024);
+    stream.end();
+    stream.close();
+    expect([client.finished, client.cuts]).to.deep.equal([true, 0]);
+  });
+
+  it("is cut off, as one that is not whole, when its client takes nothing for too long", async () => {
+    const client = new StalledClient();
+    const stream = new AnswerStream(client.exchange, 200, [], stallMs);
+    const clock = useFakeClock();
+    const writing = stream.write(Buffer.alloc(160 * 1024));
+    clock.tick(stallMs - 1);
+    expect(await Promise.race([writing, setImmediate("waits")])).to.equal("waits");
+    clock.tick(1);
+    expect(await writing).to.equal(false);
+    expect(client.written).to.be.below(160 * 1024);
+    stream.close();
+    stream.close();
+    expect([client.finished, client.cuts]).to.deep.equal([false, 1]);
+    expect(client.listenerCount("drain") + client.listenerCount("close")).to.equal(0);
+  });
+});

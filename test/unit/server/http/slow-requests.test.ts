@@ -1,0 +1,120 @@
+import { IncomingMessage, ServerResponse } from "node:http";
+import { Socket } from "node:net";
+import { expect } from "chai";
+import { afterEach, it } from "mocha";
+import type { Propose } from "../../../../src/actors/protocol/ingress-raft.ts";
+import { Exchange } from "../../../../src/server/http/exchange/exchange.ts";
+import { SlowRequests } from "../../../../src/server/http/exchange/slow-requests.ts";
+import { Meter } from "../../../../src/server/status/meter.ts";
+import { fakeClocks } from "../../../support/fake-clock.ts";
+import { ask, RawConnection } from "../../../support/server/client.ts";
+import { FakeNode } from "../../../support/server/fake-node.ts";
+import { describeEachWay } from "../../../support/server/ways.ts";
+import { until, untilTrue } from "../../../support/until.ts";
+
+const slowMs = 40;
+
+describeEachWay("http: slow requests", () => {
+  const useFakeClock = fakeClocks({ withNow: true });
+  let node: FakeNode;
+
+  afterEach(() => node.stop());
+
+  it("are told with their stages, once they are answered", async () => {
+    node = await FakeNode.start({ slowRequestMs: slowMs });
+    const clock = useFakeClock();
+    let held: Propose | undefined;
+    node.onMessage = (message) => {
+      if (message.kind === "propose") held = message;
+      return message.kind === "propose";
+    };
+    const slow = ask(node.port, "PUT", "/key/a", { body: "1" });
+    await untilTrue("a request held", () => held !== undefined);
+    clock.tick(slowMs);
+    if (held === undefined) throw new Error("nothing was proposed");
+    node.toIngress({ kind: "proposalAccepted", proposalId: held.proposalId, term: node.term });
+    // Raft's messages are taken in order: the acceptance has arrived when this read is answered.
+    await ask(node.port, "GET", "/key/b");
+    clock.tick(2 * slowMs);
+    node.applyNow(held);
+    expect((await slow).status).to.equal(204);
+    const [line, ...more] = node.logged;
+    expect(more).to.deep.equal([]);
+    expect(line?.level).to.equal("warn");
+    expect(line?.message).to.match(/^PUT \/key\/a was answered 204 after \d+ ms$/);
+    expect(line?.fields).to.include({ method: "PUT", target: "/key/a", status: 204, client: "127.0.0.1" });
+    const stages = { receiveMs: 0, queueMs: 0, raftMs: slowMs, applyMs: 2 * slowMs, answerMs: 0 };
+    expect(line?.fields).to.include({ ...stages, totalMs: 3 * slowMs });
+  });
+
+  it("are told as waiting in the queue when no leader took them", async () => {
+    node = await FakeNode.start({ slowRequestMs: slowMs }, (fresh) => {
+      fresh.leaderId = null;
+    });
+    const refused = await ask(node.port, "GET", "/key/a", { headers: { "balsa-timeout": `${2 * slowMs}ms` } });
+    expect(refused.status).to.equal(503);
+    expect(node.logged[0]?.message).to.match(/^GET \/key\/a was answered 503/);
+    expect(node.logged[0]?.fields).to.include.keys("receiveMs", "queueMs");
+    expect(node.logged[0]?.fields).not.to.include.keys("raftMs");
+  });
+
+  it("are told when their client gave up", async () => {
+    node = await FakeNode.start({ slowRequestMs: slowMs }, (fresh) => {
+      fresh.leaderId = null;
+    });
+    const clock = useFakeClock();
+    const client = new RawConnection(node.port);
+    client.socket.write("PUT /key/b HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\n1");
+    await until("the write waits", async () => {
+      const { body } = await ask(node.port, "GET", "/metrics");
+      return /^balsa_pending_requests 1$/m.exec(body.toString()) ?? undefined;
+    });
+    clock.tick(3 * slowMs);
+    client.reset();
+    await untilTrue("a line", () => node.logged.length > 0);
+    const lines = node.logged.map(({ message }) => message);
+    expect(lines).to.deep.equal([`PUT /key/b was given up by its client after ${3 * slowMs} ms`]);
+  });
+
+  it("are not told when nobody asked for it", async () => {
+    node = await FakeNode.start({ slowRequestMs: 0 }, (fresh) => {
+      fresh.leaderId = null;
+    });
+    await ask(node.port, "GET", "/key/a", { headers: { "balsa-timeout": `${2 * slowMs}ms` } });
+    expect(node.logged).to.deep.equal([]);
+  });
+});
+
+describeEachWay("http: very many slow requests", () => {
+  const lines: string[] = [];
+  const slow = new SlowRequests(10, (message) => lines.push(message));
+
+  function answer(count: number, nowMs: number): void {
+    for (let at = 0; at < count; at++) {
+      const request = new IncomingMessage(new Socket());
+      request.method = "GET";
+      request.url = `/key/${"a".repeat(300)}`;
+      const exchange = new Exchange(request, new ServerResponse(request), nowMs - 20, { meter: new Meter(), slow });
+      slow.onAnswered(exchange, 200, nowMs);
+    }
+  }
+
+  it("are told ten a second, then counted, also when no other follows", () => {
+    answer(25, 5_000);
+    expect(lines).to.have.length(10);
+    answer(1, 6_500);
+    expect(lines.slice(10)).to.have.length(2);
+    expect(lines[10]).to.equal("15 more requests took over 10 ms");
+    answer(12, 6_600);
+    slow.sweep(6_700);
+    expect(lines).to.have.length(21);
+    slow.sweep(7_600);
+    expect(lines[21]).to.equal("3 more requests took over 10 ms");
+    slow.sweep(9_000);
+    expect(lines).to.have.length(22);
+  });
+
+  it("show no more of a target than its beginning", () => {
+    expect(lines[0]).to.have.length.below(260);
+  });
+});

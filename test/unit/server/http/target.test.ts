@@ -1,0 +1,76 @@
+import { expect } from "chai";
+import { afterEach, beforeEach, it } from "mocha";
+import { takeAbsoluteForm } from "../../../../src/server/http/connection/target.ts";
+import { type Ask, ask, problemOf, type Reply } from "../../../support/server/client.ts";
+import { FakeNode } from "../../../support/server/fake-node.ts";
+import { describeEachWay } from "../../../support/server/ways.ts";
+
+describeEachWay("http: a request target in absolute form", ({ isSecure }) => {
+  it("is taken as its path and query, and its authority as the Host", () => {
+    const forms: readonly (readonly [target: string, url: string, host: string])[] = [
+      ["http://127.0.0.1:8091/key/a", "/key/a", "127.0.0.1:8091"],
+      ["HTTP://LocalHost/key/a%2Fb?level=stale", "/key/a%2Fb?level=stale", "LocalHost"],
+      ["https://[::1]:8091/key/http://b", "/key/http://b", "[::1]:8091"],
+      ["http://localhost", "/", "localhost"],
+      ["http://localhost?x", "/?x", "localhost"],
+      // What has no such form stays as it is.
+      ["/key/http://b", "/key/http://b", "sent"],
+      ["http://user:secret@localhost/key/a", "http://user:secret@localhost/key/a", "sent"],
+      ["http:///key/a", "http:///key/a", "sent"],
+      ["*", "*", "sent"],
+    ];
+    for (const [target, url, host] of forms) {
+      const request = { url: target, headers: { host: "sent" }, httpVersionMinor: 1 };
+      takeAbsoluteForm(request);
+      expect([request.url, request.headers.host]).to.deep.equal([url, host]);
+    }
+  });
+
+  describe("at a node", () => {
+    let node: FakeNode;
+
+    beforeEach(async () => {
+      node = await FakeNode.start({ slowRequestMs: 1 });
+    });
+
+    afterEach(async () => {
+      await node.stop();
+      expect(node.failures).to.deep.equal([]);
+    });
+
+    function askAs(method: string, path: string, asked: Ask = {}): Promise<Reply> {
+      return ask(node.port, method, `http://127.0.0.1:${node.port}${path}`, asked);
+    }
+
+    it("reads and writes as its path does, and is the same request under an Idempotency-Key", async () => {
+      const headers = { "idempotency-key": "k1" };
+      const first = await askAs("PUT", "/key/a", { headers, body: "1" });
+      expect([first.status, first.headers.etag]).to.deep.equal([204, '"1"']);
+      const again = await ask(node.port, "PUT", "/key/a", { headers, body: "1" });
+      expect([again.status, again.headers.etag]).to.deep.equal([204, '"1"']);
+      expect((await askAs("GET", "/key/a")).body.toString()).to.equal("1");
+    });
+
+    it("is redirected to the path at the leader", async () => {
+      node.leaderId = "n2";
+      node.tellLeadership();
+      const reply = await askAs("GET", "/key/a?redirect");
+      const location = `${isSecure ? "https" : "http"}://127.0.0.1:8092/key/a?redirect`;
+      expect([reply.status, reply.headers.location]).to.deep.equal([307, location]);
+    });
+
+    it("is judged by its authority, whatever Host says", async () => {
+      const headers = { host: "localhost" };
+      const foreign = await ask(node.port, "GET", "http://evil.example/key/a", { headers });
+      expect(problemOf(foreign).code).to.equal("WRONG_HOST");
+      const own = await ask(node.port, "GET", "http://localhost/livez", { headers: { host: "evil.example" } });
+      expect(own.status).to.equal(200);
+    });
+
+    it("is a path in the line about a slow request", async () => {
+      node.onMessage = () => true;
+      await askAs("GET", "/key/slow", { headers: { "balsa-timeout": "60ms" } });
+      expect(node.logged.map(({ fields }) => fields["target"])).to.deep.equal(["/key/slow"]);
+    });
+  });
+});

@@ -1,0 +1,159 @@
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { machineLimits } from "../../../../../src/kv/limits.ts";
+import { emptyConfiguration } from "../../../../../src/raft/types.ts";
+import { type Ask, ask, problemOf, type Reply } from "../../../../support/server/client.ts";
+import { FakeNode } from "../../../../support/server/fake-node.ts";
+
+function named(session: string, extra: Ask = {}): Ask {
+  return { ...extra, headers: { ...extra.headers, "balsa-session": session } };
+}
+
+function shown({ status, headers, body }: Reply): unknown {
+  return [status, headers.etag, headers["balsa-revision"], headers["balsa-deleted"], String(body)];
+}
+
+describe("http: write sessions", () => {
+  let node: FakeNode;
+  let id: string;
+
+  beforeEach(async () => {
+    node = await FakeNode.start({ corsOrigins: ["https://app.example"] }, (fake) => {
+      fake.configuration = { ...fake.configuration, level: 3 };
+    });
+    const opened = await ask(node.port, "POST", "/session", named("new"));
+    expect(opened.status).to.equal(201);
+    id = JSON.parse(String(opened.body)).id;
+    expect(id).to.match(/^[\w-]{16}$/);
+  });
+
+  afterEach(async () => {
+    await node.stop();
+    expect(node.failures).to.deep.equal([]);
+  });
+
+  const writes: readonly (readonly [method: string, target: string, ask?: Ask])[] = [
+    ["PUT", "/key/a", { body: "1" }],
+    ["DELETE", "/key/a"],
+    ["POST", "/key", { body: '{"a":"1"}' }],
+    ["DELETE", "/keys?prefix=a"],
+    ["POST", "/txn", { body: '{"then":[{"put":{"key":"a","value":"1"}}]}' }],
+    ["POST", "/lease", { body: '{"ttl":"30s"}' }],
+  ];
+  for (const [method, target, extra = {}] of writes) {
+    it(`executes ${method} ${target} once, and answers it the same again after other writes`, async () => {
+      await ask(node.port, "PUT", "/key/a", { body: "0" });
+      const write = named(`${id}; number=1; awaited=1`, extra);
+      const first = await ask(node.port, method, target, write);
+      expect(first.status).to.be.within(200, 204);
+      const revision = node.view.revision();
+      await ask(node.port, "PUT", "/key/between", named(`${id}; number=2; awaited=1`, { body: "x" }));
+      expect(shown(await ask(node.port, method, target, write))).to.deep.equal(shown(first));
+      expect(node.view.revision()).to.equal(revision + 1);
+    });
+  }
+
+  it("refuses a number that is not awaited any more, and says that an earlier request may have been executed", async () => {
+    await ask(node.port, "PUT", "/key/a", named(`${id}; number=3; awaited=3`, { body: "1" }));
+    const late = await ask(node.port, "PUT", "/key/a", named(`${id}; number=2; awaited=1`, { body: "1" }));
+    expect(problemOf(late)).to.include({ code: "SESSION_EXPIRED", status: 410, outcome: "unknown" });
+    const unknown = await ask(
+      node.port,
+      "PUT",
+      "/key/a",
+      named("AAAAAAAAAAAAAAAA; number=1; awaited=1", { body: "1" }),
+    );
+    expect(problemOf(unknown)).to.include({ code: "SESSION_EXPIRED", status: 410, outcome: "unknown" });
+    expect(node.view.revision()).to.equal(1);
+  });
+
+  it("says of a write at one of several revisions that it was made, however much its session holds", async () => {
+    node.view.limits = { ...machineLimits, windowBytesMax: 1 };
+    await ask(node.port, "PUT", "/key/a", { body: "0" });
+    const put = named(`${id}; number=1; awaited=1`, { headers: { "if-match": '"1", "7"' }, body: "1" });
+    const first = await ask(node.port, "PUT", "/key/a?ttl=30s", put);
+    expect(first).to.deep.include({ status: 204 });
+    expect(first.headers["balsa-lease"]).to.match(/^\d+$/);
+    const second = await ask(node.port, "PUT", "/key/a?ttl=30s", put);
+    expect(shown(second)).to.deep.equal(shown(first));
+    expect(second.headers["balsa-lease"]).to.equal(first.headers["balsa-lease"]);
+  });
+
+  it("refuses a number that was sent with another request", async () => {
+    await ask(node.port, "PUT", "/key/a", named(`${id};number=1;awaited=1`, { body: "1" }));
+    const other = await ask(node.port, "PUT", "/key/a", named(`${id};number=1;awaited=1`, { body: "2" }));
+    expect(problemOf(other)).to.include({ code: "IDEMPOTENCY_MISMATCH", status: 422, outcome: "not-applied" });
+    expect(problemOf(other).detail).to.contain("this number of the session");
+  });
+
+  it("refuses what is no place in a session, and changes nothing", async () => {
+    const wrong = [
+      "",
+      id,
+      `${id}; number=1`,
+      `${id}; awaited=1; number=1`,
+      `${id}; number=0; awaited=0`,
+      `${id}; number=1; awaited=2`,
+      `${id}; number=4097; awaited=1`,
+      `${id}; number=1000000000000000; awaited=1000000000000000`,
+      `${id}; number=9007199254740991; awaited=9007199254740991`,
+      `${id}; number=9007199254740992; awaited=9007199254740992`,
+      `${id}x; number=1; awaited=1`,
+    ];
+    for (const session of wrong) {
+      const reply = await ask(node.port, "PUT", "/key/a", named(session, { body: "1" }));
+      expect(problemOf(reply), session).to.include({ code: "BAD_REQUEST", status: 400 });
+    }
+    const both = named(`${id}; number=1; awaited=1`, { headers: { "idempotency-key": "k" }, body: "1" });
+    expect((await ask(node.port, "PUT", "/key/a", both)).status).to.equal(400);
+    expect((await ask(node.port, "POST", "/session", named(`${id}; number=1; awaited=1`))).status).to.equal(400);
+    expect((await ask(node.port, "POST", "/session")).status).to.equal(400);
+    expect((await ask(node.port, "PUT", "/key/a", named("new", { body: "1" }))).status).to.equal(400);
+    expect((await ask(node.port, "POST", "/remove", named(`${id}; number=1; awaited=1`))).status).to.equal(400);
+    expect(node.view.revision()).to.equal(0);
+  });
+
+  it("gives a session again to who asks for it again under an Idempotency-Key", async () => {
+    const keyed = named("new", { headers: { "idempotency-key": "open" } });
+    const [one, other] = [
+      await ask(node.port, "POST", "/session", keyed),
+      await ask(node.port, "POST", "/session", keyed),
+    ];
+    expect(String(one.body)).to.equal(String(other.body));
+    expect(String(one.body)).not.to.contain(id);
+  });
+
+  it("refuses new sessions with 503 and Retry-After while there is no room", async () => {
+    node.view.limits = { ...machineLimits, writeSessionsBytesMax: 1 };
+    const reply = await ask(node.port, "POST", "/session", named("new"));
+    expect(problemOf(reply)).to.include({ code: "OVERLOADED", status: 503, outcome: "not-applied" });
+    expect(reply.headers["retry-after"]).to.equal("1");
+  });
+
+  it("is allowed to pages of an origin that is allowed", async () => {
+    const headers = { origin: "https://app.example", "access-control-request-method": "PUT" };
+    const { headers: allowed } = await ask(node.port, "OPTIONS", "/key/a", { headers });
+    expect(allowed["access-control-allow-headers"]).to.contain("Balsa-Session");
+  });
+
+  it("begins no session, and puts nothing into the log, while members cannot read that", async () => {
+    node.configuration = { ...node.configuration, level: 2 };
+    node.tellLeadership();
+    const asked = node.asked.length;
+    expect(problemOf(await ask(node.port, "POST", "/session", named("new")))).to.include({
+      code: "ROUTE_NOT_FOUND",
+      status: 404,
+    });
+    const write = await ask(node.port, "PUT", "/key/a", named(`${id}; number=1; awaited=1`, { body: "1" }));
+    // The session is there, as far as this node can know: another one may take the write.
+    expect(problemOf(write)).to.include({ code: "TOO_STALE", status: 503 });
+    expect(node.asked).to.have.length(asked);
+  });
+
+  it("sends clients to another node while this one has yet to learn of the cluster", async () => {
+    node.configuration = emptyConfiguration;
+    node.tellLeadership();
+    const opening = await ask(node.port, "POST", "/session", named("new"));
+    expect(problemOf(opening)).to.include({ code: "TOO_STALE", status: 503 });
+  });
+});

@@ -1,0 +1,146 @@
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import type { Effects } from "../../../../src/actors/ingress/outbox.ts";
+import type { IngressRequest } from "../../../../src/actors/ingress/request.ts";
+import type { IngressInput } from "../../../../src/actors/ingress/step.ts";
+import type { IngressToRaft, RaftToIngress } from "../../../../src/actors/protocol/ingress-raft.ts";
+import { emptyConfiguration } from "../../../../src/raft/types.ts";
+import { memberAt } from "../../../support/server/fake-node.ts";
+import { applied, leadership, raft, Stepper, store } from "../../../support/server/stepper.ts";
+
+const changeIndex = 9;
+const members = { n1: memberAt(8091), n2: memberAt(8092), n3: memberAt(8093) };
+const all = ["n1", "n2", "n3"] as const;
+const withoutThird = ["n1", "n2"] as const;
+const joinThird = {
+  kind: "changeMembers",
+  change: { kind: "join", member: { nodeId: "n3", ...members.n3, joinsAs: "voter" } },
+  reachMsMax: 5_000,
+} as const;
+const unknownFourth = { kind: "refused", code: "MEMBER_NOT_FOUND", detail: "no member is called n4" };
+
+type Voters = readonly (keyof typeof members)[];
+
+/** An ingress whose store has applied a change of members, of which its raft has not told yet. Raft answers all else. */
+class Lagging {
+  readonly stepper = new Stepper();
+  readonly asked: IngressToRaft[] = [];
+  readonly outcomes: Effects["answers"][number]["outcome"][] = [];
+
+  constructor(before: Voters, request: IngressRequest, timeoutMs = 5_000) {
+    this.stepper.lead();
+    this.show(before, 0);
+    this.turn(store(applied(1, changeIndex)), this.stepper.ask(request, timeoutMs));
+  }
+
+  show(voters: Voters, appliedIndex: number): void {
+    const shown = Object.fromEntries(voters.map((id) => [id, members[id]]));
+    const configuration = { ...emptyConfiguration, voters, members: shown };
+    this.turn(raft({ ...leadership(1, "n1"), configuration }, { kind: "configurationShown", appliedIndex }));
+  }
+
+  tick(times = 10): void {
+    for (let at = 0; at < times; at++) {
+      this.stepper.nowMs += 50;
+      this.turn({ kind: "tick" });
+    }
+  }
+
+  turn(...inputs: readonly IngressInput[]): void {
+    const { toRaft, answers } = this.stepper.turn(...inputs);
+    this.asked.push(...toRaft);
+    this.outcomes.push(...answers.map(({ outcome }) => outcome));
+    const replies = toRaft.flatMap(replyTo);
+    if (replies.length > 0) this.turn(raft(...replies));
+  }
+
+  get kinds(): readonly string[] {
+    return this.asked.map(({ kind }) => kind);
+  }
+}
+
+function replyTo(message: IngressToRaft): RaftToIngress[] {
+  if (message.kind === "readIndex") return [{ kind: "readGranted", readId: message.readId, readIndex: changeIndex }];
+  if (message.kind !== "inspect") return [];
+  const progress = all.map((id) => ({ id, matchIndex: changeIndex, healthy: true }));
+  return [{ kind: "inspected", inspectId: message.inspectId, progress }];
+}
+
+describe("ingress: a change of members that the store has applied, and raft has not told of", () => {
+  it("lets no join of a removed node pass for done, however long raft takes", () => {
+    const node = new Lagging(all, joinThird);
+    expect(node.asked).to.deep.include({ kind: "showConfiguration", appliedIndex: changeIndex });
+    node.tick(40);
+    node.show(all, changeIndex - 1);
+    expect(node.outcomes).to.deep.equal([]);
+    node.show(withoutThird, changeIndex);
+    expect(node.outcomes).to.deep.equal([]);
+    expect(node.kinds).to.include("proposeConfiguration");
+  });
+
+  it("lets no new member be unknown to its removal", () => {
+    const node = new Lagging(withoutThird, { ...joinThird, change: { kind: "remove", nodeId: "n3" } });
+    node.tick();
+    node.show(all, changeIndex);
+    node.tick();
+    expect(node.outcomes).to.deep.equal([]);
+    expect(node.kinds).to.include("proposeConfiguration");
+  });
+
+  it("is in the list of members", () => {
+    const node = new Lagging(all, { kind: "members" });
+    node.tick();
+    node.show(withoutThird, changeIndex);
+    expect(node.outcomes).to.have.length(1);
+    expect(node.outcomes[0]).to.have.nested.property("body.members").with.length(2);
+  });
+
+  it("lets a new voter be asked to lead", () => {
+    const node = new Lagging(withoutThird, { kind: "transfer", nodeId: "n3" });
+    node.tick();
+    node.show(all, changeIndex);
+    expect(node.outcomes).to.deep.equal([]);
+    expect(node.asked).to.deep.include({ kind: "transferLeadership", transferee: "n3" });
+  });
+
+  it("leaves a transfer to somebody unknown refused, once raft has told", () => {
+    const node = new Lagging(withoutThird, { kind: "transfer", nodeId: "n4" });
+    node.show(all, changeIndex);
+    expect(node.outcomes).to.deep.equal([unknownFourth]);
+  });
+
+  for (const [timeoutMs, ticks] of [
+    [5_000, 20],
+    [200, 4],
+  ] as const) {
+    it(`is waited for by a transfer with a timeout of ${timeoutMs} ms for ${ticks} ticks, then the id is unknown`, () => {
+      const node = new Lagging(withoutThird, { kind: "transfer", nodeId: "n4" }, timeoutMs);
+      node.tick(ticks - 1);
+      expect(node.outcomes).to.deep.equal([]);
+      node.tick(1);
+      expect(node.outcomes).to.deep.equal([unknownFourth]);
+    });
+  }
+
+  it("is not waited for by a transfer at a node that was removed", () => {
+    const node = new Lagging(withoutThird, { kind: "transfer", nodeId: "n4" });
+    node.turn(raft({ ...leadership(1, "n2"), removed: true }));
+    expect(node.outcomes).to.deep.equal([unknownFourth]);
+  });
+
+  it("has time to reach the others before a join that finds it done is answered", () => {
+    const node = new Lagging(withoutThird, joinThird);
+    node.show(all, changeIndex);
+    node.tick(1);
+    expect(node.outcomes).to.deep.equal([]);
+    node.tick(1);
+    expect(node.outcomes[0]).to.include({ kind: "done", created: false });
+  });
+
+  it("is not waited for by a request whose client has gone", () => {
+    const node = new Lagging(all, joinThird);
+    node.turn(node.stepper.cancel(1));
+    node.show(withoutThird, changeIndex);
+    expect(node.kinds).not.to.include("proposeConfiguration");
+  });
+});

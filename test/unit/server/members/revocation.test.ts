@@ -1,0 +1,41 @@
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { judge, type Verdict } from "../../../../src/actors/ingress/members/verdict.ts";
+import type { MemberChange } from "../../../../src/actors/ingress/request.ts";
+import { revocationLevel } from "../../../../src/raft/members/revocation.ts";
+import { type Configuration, emptyConfiguration } from "../../../../src/raft/types.ts";
+import { memberAt } from "../../../support/server/fake-node.ts";
+import { leadership } from "../../../support/server/stepper.ts";
+
+const configuration: Configuration = {
+  ...emptyConfiguration,
+  voters: ["n1"],
+  learners: ["n2"],
+  members: { n1: memberAt(8091), n2: memberAt(8092, "learner") },
+  level: revocationLevel,
+  revoked: ["n3"],
+};
+
+function verdictOf(change: MemberChange, { level = revocationLevel, accepted = false } = {}): Verdict {
+  const led = { ...leadership(1, "n1"), configuration: { ...configuration, level } };
+  return judge(change, { leadership: led, progress: null, accepted, reachMsMax: 0 });
+}
+
+describe("a change of members and certificates", () => {
+  it("revokes a removed id, unless the node removes itself or the level is too low", () => {
+    const removal = { kind: "remove", nodeId: "n2" } as const;
+    const revoking = { kind: "propose", step: { ...removal, revokes: true } };
+    const keeping = { kind: "propose", step: removal };
+    expect(verdictOf(removal)).to.deep.equal(revoking);
+    expect(verdictOf({ ...removal, caller: "n1" })).to.deep.equal(revoking);
+    expect(verdictOf({ ...removal, caller: "n2" })).to.deep.equal(keeping);
+    expect(verdictOf(removal, { level: revocationLevel - 1 })).to.deep.equal(keeping);
+  });
+
+  it("does not add a node again whose join was waiting when it was removed", () => {
+    const join = { kind: "join", member: { ...memberAt(8093), nodeId: "n3", joinsAs: "voter" } } as const;
+    expect(verdictOf({ ...join, caller: "n3" })).to.include({ kind: "refused", code: "UNAUTHENTICATED" });
+    expect(verdictOf({ ...join, caller: "n3" }, { accepted: true })).to.include({ kind: "refused", code: "TIMEOUT" });
+    expect(verdictOf(join)).to.include({ kind: "propose" });
+  });
+});

@@ -1,0 +1,114 @@
+import { expect } from "chai";
+import { beforeEach, describe, it } from "mocha";
+import type { Effects } from "../../../../src/actors/ingress/outbox.ts";
+import type { IngressInput } from "../../../../src/actors/ingress/step.ts";
+import type { MemberProgress, RaftToIngress } from "../../../../src/actors/protocol/ingress-raft.ts";
+import { emptyConfiguration, type Member } from "../../../../src/raft/types.ts";
+import { raft, Stepper } from "../../../support/server/stepper.ts";
+
+const ids = ["n1", "n2", "n3"];
+const member: Member = { httpAddr: "h:1", raftAddr: "h:2", incarnation: "", standing: "voter" };
+const configuration = {
+  ...emptyConfiguration,
+  voters: ids,
+  members: Object.fromEntries(ids.map((id) => [id, member])),
+};
+const done = { kind: "done", body: { leader: "n2" }, created: false };
+
+/** Asked at n1, of which n3 is the leader, to let n2 lead. */
+describe("ingress: a transfer of leadership", () => {
+  let stepper: Stepper;
+  let asked: string[];
+  let answers: unknown[];
+  let progress: MemberProgress[];
+
+  function note({ toRaft, answers: given }: Effects): readonly RaftToIngress[] {
+    answers.push(...given.map(({ outcome }) => outcome));
+    asked.push(...toRaft.map(({ kind }) => kind));
+    return toRaft.flatMap((message): RaftToIngress[] => {
+      if (message.kind === "inspect") return [{ kind: "inspected", inspectId: message.inspectId, progress }];
+      if (message.kind === "readIndex" && isConfirmed) {
+        return [{ kind: "readGranted", readId: message.readId, readIndex: 0 }];
+      }
+      return [];
+    });
+  }
+  let isConfirmed: boolean;
+
+  /** Lets raft answer until it has nothing left to answer. */
+  function turn(...inputs: readonly IngressInput[]): void {
+    let replies = note(stepper.turn(...inputs));
+    while (replies.length > 0) replies = note(stepper.turn(raft(...replies)));
+  }
+
+  function tick(times = 1): void {
+    for (let at = 0; at < times; at++) {
+      stepper.nowMs += 50;
+      turn({ kind: "tick" });
+    }
+  }
+
+  function lead(leaderId: string, term: number): void {
+    turn(raft({ kind: "leadershipChanged", role: "follower", term, leaderId, configuration, removed: false }));
+  }
+
+  function known(...matchIndices: readonly number[]): void {
+    progress = ids.map((id, at) => ({ id, matchIndex: matchIndices[at] ?? 0, healthy: (matchIndices[at] ?? 0) > 0 }));
+  }
+
+  beforeEach(() => {
+    stepper = new Stepper();
+    asked = [];
+    answers = [];
+    isConfirmed = false;
+    known(7, 7, 7);
+    turn({ kind: "viewOpened", generation: 1 });
+    lead("n3", 1);
+    turn(stepper.ask({ kind: "transfer", nodeId: "n2" }, 5_000));
+    tick();
+    expect(asked).to.include("transferLeadership");
+    known(0, 7, 0);
+  });
+
+  it("is answered once the new leader has confirmed a read and all voters alive have acknowledged it", () => {
+    lead("n2", 2);
+    tick();
+    expect(answers, "it may call itself a candidate still").to.deep.equal([]);
+    isConfirmed = true;
+    tick(25);
+    expect(answers).to.deep.equal([done]);
+  });
+
+  it("waits for an old leader that has not heard of it", () => {
+    isConfirmed = true;
+    known(8, 8, 0);
+    lead("n2", 2);
+    tick();
+    expect(answers).to.deep.equal([]);
+    known(8, 8, 8);
+    tick();
+    expect(answers).to.deep.equal([done]);
+  });
+
+  it("waits no longer than a second for a voter that is gone", () => {
+    isConfirmed = true;
+    known(8, 8, 0);
+    lead("n2", 2);
+    tick(19);
+    expect(answers).to.deep.equal([]);
+    tick();
+    expect(answers).to.deep.equal([done]);
+  });
+
+  it("begins anew when another one leads meanwhile", () => {
+    lead("n2", 2);
+    lead("n3", 3);
+    isConfirmed = true;
+    known(8, 8, 8);
+    tick(20);
+    expect(answers).to.deep.equal([]);
+    lead("n2", 4);
+    tick();
+    expect(answers).to.deep.equal([done]);
+  });
+});

@@ -1,0 +1,69 @@
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import type { NodeView } from "../../../../src/actors/ingress/parts.ts";
+import { Board, createBoardMemory } from "../../../../src/actors/runtime/shared-counters.ts";
+import { emptyConfiguration, type Member } from "../../../../src/raft/types.ts";
+import { checkReadiness } from "../../../../src/server/status/status.ts";
+import { baseConfig } from "../../../support/server/fake-node.ts";
+
+const member: Member = { httpAddr: "h:1", raftAddr: "h:2", incarnation: "", standing: "voter" };
+
+const nowMs = 100_000;
+
+function failing(memberIds: readonly string[], freshAtMs = nowMs - 100, voters = memberIds): readonly string[] {
+  const board = new Board(createBoardMemory());
+  board.set("freshAtMs", freshAtMs);
+  board.set("appliedIndex", 3);
+  const node: NodeView = {
+    nowMs: 0,
+    appliedIndex: 3,
+    revision: 0,
+    appliedTerm: 1,
+    readable: true,
+    leadership: {
+      kind: "leadershipChanged",
+      role: "follower",
+      term: 1,
+      leaderId: "n2",
+      configuration: {
+        ...emptyConfiguration,
+        voters,
+        members: Object.fromEntries(memberIds.map((id) => [id, member])),
+      },
+      removed: false,
+    },
+    alarms: [],
+    health: [],
+    space: { kind: "spaceChanged", refusing: false, short: [] },
+  };
+  return checkReadiness(baseConfig, board, node, nowMs).flatMap(({ ok, name, detail }) =>
+    ok ? [] : [`${name}: ${detail}`],
+  );
+}
+
+describe("ingress: readiness", () => {
+  it("holds for a member that has caught up with a leader", () => {
+    expect(failing(["n1", "n2"])).to.deep.equal([]);
+  });
+
+  it("fails for a node that is not among the members, saying so", () => {
+    expect(failing(["n2", "n3"])).to.deep.equal(["member: n1 is not among the members"]);
+  });
+
+  it("fails for a learner that is to become a voter", () => {
+    expect(failing(["n1", "n2"], nowMs, ["n2"])).to.deep.equal([
+      "member: n1 is a learner still, and is to be promoted",
+    ]);
+  });
+
+  it("fails while nobody is known to be a member, whatever a leader has confirmed", () => {
+    expect(failing([])).to.deep.equal(["member: the members are not known yet"]);
+  });
+
+  it("fails for a node that nobody has confirmed to be new, or not lately", () => {
+    expect(failing(["n1"], 0)).to.deep.equal([
+      "applied: applied up to 3, and no leader has confirmed yet that this is new",
+    ]);
+    expect(failing(["n1"], nowMs - 3_001)).to.deep.equal(["applied: applied up to 3, known to be at most 3001 ms old"]);
+  });
+});

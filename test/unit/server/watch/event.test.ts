@@ -1,0 +1,60 @@
+import { expect } from "chai";
+import { EventSource } from "eventsource";
+import { describe, it } from "mocha";
+import { encodeBeginning, encodeLagged, encodeProgress } from "../../../../src/server/http/watch/event.ts";
+
+/**
+ * What the first clients of Balsa do with a stream: an id that is not above the last one is passed over, a block
+ * without data only moves it, and an event of any kind but these three ends the watch with an error.
+ */
+function followAsFirstClients(text: string, since: number): { readonly position: number; readonly failure: string } {
+  let position = since;
+  let id = "";
+  for (const block of text.split("\n\n").slice(0, -1)) {
+    const field = (name: string): string | undefined => new RegExp(`^${name}: (.*)$`, "m").exec(block)?.[1];
+    id = field("id") ?? id;
+    if (!(Number(id) > position)) continue;
+    position = Number(id);
+    const event = field("event") ?? "";
+    if (field("data") === undefined || ["put", "delete", "lagged"].includes(event)) continue;
+    return { position, failure: event };
+  }
+  return { position, failure: "" };
+}
+
+function textOf(...pieces: readonly Buffer[]): string {
+  return Buffer.concat(pieces).toString();
+}
+
+describe("http: signs of life in a watch", () => {
+  it("move the first clients on, who know no event for that", () => {
+    const text = textOf(encodeBeginning(5), encodeProgress(5), encodeProgress(9));
+    expect(followAsFirstClients(text, 5)).to.deep.equal({ position: 9, failure: "" });
+    expect(followAsFirstClients(text, 3)).to.deep.equal({ position: 9, failure: "" });
+    expect(followAsFirstClients(text + textOf(encodeLagged(11)), 5)).to.deep.equal({ position: 11, failure: "" });
+    // Such a client would not survive the event by itself.
+    const [, event = ""] = textOf(encodeProgress(9)).split("\n\n");
+    expect(followAsFirstClients(`${event}\n\n`, 5).failure).to.equal("progress");
+  });
+
+  it("tell the package eventsource from where to resume", async () => {
+    const resumedFrom = await new Promise((resolve) => {
+      const answers = [`retry: 5\n${textOf(encodeProgress(5), encodeProgress(9))}`];
+      const source = new EventSource("http://localhost/watch", {
+        fetch: (_, { headers }) => {
+          const text = answers.pop();
+          if (text === undefined) {
+            source.close();
+            resolve(headers["Last-Event-ID"]);
+          }
+          return Promise.resolve(new Response(text ?? "", { headers: { "Content-Type": "text/event-stream" } }));
+        },
+      });
+    });
+    expect(resumedFrom).to.equal("9");
+  });
+
+  it("say nothing of where the stream is in the middle of a command", () => {
+    expect(encodeProgress(null).toString()).to.equal(":\n\n");
+  });
+});

@@ -1,0 +1,167 @@
+import { EventEmitter } from "node:events";
+import type { Socket } from "node:net";
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { afterRevision } from "../../../../src/kv/rows/keys.ts";
+import { rangeOfPrefix } from "../../../../src/kv/transaction.ts";
+import { HalfClosed } from "../../../../src/server/http/watch/half-closed.ts";
+import { Backlogs } from "../../../../src/server/service/watch/backlogs.ts";
+import { Watcher } from "../../../../src/server/service/watch/watcher.ts";
+import { fakeClocks } from "../../../support/fake-clock.ts";
+import { ask, problemOf, RawConnection } from "../../../support/server/client.ts";
+import { FakeNode } from "../../../support/server/fake-node.ts";
+import { SinkDouble } from "../../../support/server/watch-double.ts";
+import { describeEachWay } from "../../../support/server/ways.ts";
+import { until, untilTrue } from "../../../support/until.ts";
+
+describe("a watch whose client has closed its half of the connection", () => {
+  const backlogs = new Backlogs({ bytesMax: 1000, totalBytesMax: 1000 });
+  let written: Watcher[];
+  let failures: unknown[];
+  let halfClosed: HalfClosed;
+
+  beforeEach(() => {
+    written = [];
+    failures = [];
+    halfClosed = new HalfClosed(
+      (watcher) => {
+        written.push(watcher);
+        watcher.keepAlive(null);
+      },
+      (cause) => void failures.push(cause),
+    );
+  });
+
+  afterEach(() => expect(failures).to.deep.equal([]));
+
+  function watch(sink = new SinkDouble()): Watcher {
+    const ask = {
+      key: null,
+      range: rangeOfPrefix(Buffer.of()),
+      after: null,
+      previous: false,
+      maxAgeMs: Number.POSITIVE_INFINITY,
+    };
+    return new Watcher(ask, afterRevision(1), sink, backlogs, { events: 0, lagged: 0 });
+  }
+
+  const socketDouble = (readableEnded = false): Socket =>
+    Object.assign(new EventEmitter(), { readableEnded }) as Socket;
+  const writesTo = (watcher: Watcher): number => written.filter((one) => one === watcher).length;
+
+  it("is written to until that fails", async () => {
+    const [gone, reading, open] = [watch(), watch(), watch()];
+    const sockets = [gone, reading, open].map((watcher) => {
+      const socket = socketDouble();
+      halfClosed.follow(watcher, socket);
+      return socket;
+    });
+    for (const socket of sockets.slice(0, 2)) socket.emit("end");
+    await untilTrue("both are written to twice", () => writesTo(gone) >= 2 && writesTo(reading) >= 2);
+    gone.close();
+    const writes = writesTo(gone);
+    const before = writesTo(reading);
+    await untilTrue("the other one is written to", () => writesTo(reading) >= before + 2);
+    expect([writesTo(gone), writesTo(open)]).to.deep.equal([writes, 0]);
+    reading.close();
+  });
+
+  it("is looked at as well when it begins after that", async () => {
+    const watcher = watch();
+    halfClosed.follow(watcher, socketDouble(true));
+    await untilTrue("it is written to twice", () => writesTo(watcher) >= 2);
+    watcher.close();
+  });
+
+  it("is given nothing more while it does not take what it has", async () => {
+    const sink = new SinkDouble();
+    sink.stalled = true;
+    const [stalled, other] = [watch(sink), watch()];
+    stalled.keepAlive(null);
+    for (const watcher of [stalled, other]) halfClosed.follow(watcher, socketDouble(true));
+    await untilTrue("the other one is written to", () => writesTo(other) >= 2);
+    expect(writesTo(stalled)).to.equal(0);
+    sink.drain();
+    await untilTrue("it is written to", () => writesTo(stalled) >= 1);
+    for (const watcher of [stalled, other]) watcher.close();
+  });
+
+  it("is known in the order of closing, until it ends", async () => {
+    const [first, second, third] = [watch(), watch(), watch()];
+    expect(halfClosed.oldest()).to.equal(undefined);
+    const sockets = [third, second, first].map((watcher) => {
+      const socket = socketDouble();
+      halfClosed.follow(watcher, socket);
+      return socket;
+    });
+    for (const socket of sockets.toReversed()) socket.emit("end");
+    for (const watcher of [first, second, third]) {
+      expect(halfClosed.oldest()).to.equal(watcher);
+      watcher.close();
+    }
+    expect(halfClosed.oldest()).to.equal(undefined);
+  });
+
+  it("is listened for once a connection, however many requests came on it", () => {
+    const socket = socketDouble();
+    for (let count = 0; count < 16; count++) halfClosed.follow(watch(), socket);
+    expect(socket.listenerCount("end")).to.equal(1);
+  });
+});
+
+describeEachWay("GET /watch: the client closes", () => {
+  const useFakeClock = fakeClocks();
+  let node: FakeNode;
+
+  beforeEach(async () => {
+    node = await FakeNode.start({ watchesMax: 1 });
+  });
+
+  afterEach(async () => {
+    await node.stop();
+    expect(node.failures).to.deep.equal([]);
+  });
+
+  async function watch(): Promise<RawConnection> {
+    const connection = new RawConnection(node.port);
+    connection.socket.write("GET /watch?key=a&since=0 HTTP/1.1\r\nHost: localhost\r\n\r\n");
+    await connection.until("id: 0\n\n");
+    return connection;
+  }
+
+  const closings: readonly (readonly [how: string, close: (connection: RawConnection) => void])[] = [
+    ["with a reset", (connection) => connection.reset()],
+    ["without one", ({ socket }) => void socket.destroy()],
+    [
+      "one half after the other",
+      ({ socket }) => {
+        socket.end();
+        socket.once("data", () => socket.destroy());
+      },
+    ],
+  ];
+
+  for (const [how, close] of closings) {
+    it(`is forgotten before the next sign of life: ${how}`, async () => {
+      // Regular signs of life never come. The pauses of `HalfClosed` stay real: they use `node:timers/promises`.
+      useFakeClock();
+      const connection = await watch();
+      expect(problemOf(await ask(node.port, "GET", "/watch?key=a")).code).to.equal("OVERLOADED");
+      close(connection);
+      await until("the watch is forgotten", async () => {
+        const { body } = await ask(node.port, "GET", "/metrics");
+        return /^balsa_watchers 0$/m.exec(body.toString()) ?? undefined;
+      });
+    });
+  }
+
+  it("goes on for one that closes its half and reads on, until its place is needed", async () => {
+    const reading = await watch();
+    reading.socket.end();
+    await reading.until("event: progress", 4);
+    const next = await watch();
+    expect((await reading.closed()).endsWith("0\r\n\r\n"), "the last chunk").to.equal(true);
+    expect(problemOf(await ask(node.port, "GET", "/watch?key=a")).code).to.equal("OVERLOADED");
+    next.socket.destroy();
+  });
+});

@@ -1,0 +1,100 @@
+import { expect } from "chai";
+import fc from "fast-check";
+import { describe, it } from "mocha";
+import { AssertionError } from "../../../../src/base/errors/assert.ts";
+import { RecordPlaces } from "../../../../src/storage/log/record-places.ts";
+
+interface Place {
+  readonly first: number;
+  readonly last: number;
+  readonly address: number;
+}
+
+const startIndex = 10;
+
+const step = fc.record({
+  kind: fc.constantFrom("append" as const, "append" as const, "drop" as const, "compact" as const),
+  /** Of an append: entries. Of the others: which record, and where in it, counted from the end. */
+  by: fc.integer({ min: 1, max: 6 }),
+});
+
+function placesOf(records: readonly Place[]): RecordPlaces {
+  const places = new RecordPlaces((records[0]?.first ?? 1) - 1);
+  for (const { last, address } of records) places.append(last, address);
+  return places;
+}
+
+describe("where the records of the log begin", () => {
+  it("is known of every entry, whatever is appended, dropped and compacted", () => {
+    fc.assert(
+      fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
+        const places = new RecordPlaces(startIndex);
+        let start = startIndex;
+        let address = 0;
+        let records: Place[] = [];
+        for (const { kind, by } of steps) {
+          const end = records.at(-1)?.last ?? start;
+          const chosen = records.at(-by);
+          if (kind === "append") {
+            address += by * 7;
+            records.push({ first: end + 1, last: end + by, address });
+            places.append(end + by, address);
+          } else if (kind === "drop" && chosen !== undefined) {
+            places.dropFrom(chosen.first);
+            records = records.filter(({ first }) => first < chosen.first);
+          } else if (kind === "compact") {
+            const index = Math.max(start + 1, end - by);
+            if (index > end) continue;
+            const whole = records.filter(({ last }) => last <= index);
+            const to = whole.at(-1)?.last ?? start;
+            expect(places.endAtOrBelow(index)).to.equal(to);
+            places.compact(to);
+            start = to;
+            records = records.filter(({ last }) => last > to);
+          }
+          expect(places.firstAddress).to.equal(records[0]?.address ?? null);
+          for (const { first, last, address: at } of records) {
+            expect(places.addressOf(first)).to.equal(at);
+            for (let index = first; index <= last; index += 1) expect(places.firstOf(index)).to.equal(first);
+          }
+        }
+      }),
+      { numRuns: 300 },
+    );
+  });
+
+  it("is known of no entry that no record holds", () => {
+    const places = placesOf([
+      { first: 11, last: 13, address: 1 },
+      { first: 14, last: 14, address: 1 },
+    ]);
+    for (const index of [10, 15]) expect(() => places.firstOf(index)).to.throw(AssertionError);
+    expect(() => places.addressOf(12)).to.throw(AssertionError);
+    expect(places.endAtOrBelow(14)).to.equal(14);
+    expect(new RecordPlaces(10).endAtOrBelow(10)).to.equal(10);
+  });
+
+  it("changes by whole records only", () => {
+    const places = placesOf([{ first: 1, last: 3, address: 1 }]);
+    expect(() => places.append(3, 1)).to.throw(AssertionError);
+    expect(() => places.dropFrom(2)).to.throw(AssertionError);
+    expect(() => places.dropFrom(4)).to.throw(AssertionError);
+    expect(() => places.compact(2)).to.throw(AssertionError);
+    places.dropFrom(1);
+    places.append(2, 5);
+    expect([places.firstOf(2), places.firstAddress]).to.deep.equal([1, 5]);
+  });
+
+  it("is settled for the last records, once they are written", () => {
+    const places = placesOf([
+      { first: 1, last: 3, address: 10 },
+      { first: 4, last: 4, address: Number.POSITIVE_INFINITY },
+      { first: 5, last: 9, address: Number.POSITIVE_INFINITY },
+    ]);
+    places.settle([20, 30]);
+    expect([1, 4, 5].map((first) => places.addressOf(first))).to.deep.equal([10, 20, 30]);
+    places.compact(4);
+    places.settle([1, 2, 3]);
+    expect(places.addressOf(5)).to.equal(3);
+  });
+});

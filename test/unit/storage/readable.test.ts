@@ -1,0 +1,51 @@
+import { execFileSync, spawnSync } from "node:child_process";
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { requireReadable } from "../../../src/storage/directory/readable.ts";
+
+/** Root may read everything, unless it gives that right away. */
+const asOthers = process.getuid?.() === 0 ? ["setpriv", "--bounding-set", "-dac_override,-dac_read_search"] : ["env"];
+const [command = "", ...args] = asOthers;
+const source = new URL("../../../src/storage/directory/readable.js", import.meta.url).href;
+
+describe("a data directory", () => {
+  let directory: string;
+
+  beforeEach(() => {
+    directory = mkdtempSync(join(tmpdir(), "balsa-readable-"));
+    mkdirSync(join(directory, "log"));
+    writeFileSync(join(directory, "log", "1.segment"), "");
+    mkdirSync(join(directory, "lost+found"), { mode: 0 });
+  });
+
+  afterEach(() => {
+    chmodSync(join(directory, "log"), 0o700);
+    rmSync(directory, { recursive: true });
+  });
+
+  /** What a process without any privilege says of it; empty: nothing. */
+  function complaint(): string {
+    const program = `import { requireReadable } from ${JSON.stringify(source)};
+      try { requireReadable(${JSON.stringify(directory)}); } catch (error) { console.log(error.name, error.message); }`;
+    return execFileSync(command, [...args, process.execPath, "--input-type=module", "-e", program], {
+      encoding: "utf8",
+    });
+  }
+
+  it("is readable as it was made", () => {
+    requireReadable(directory);
+  });
+
+  for (const name of ["log", "log/1.segment"]) {
+    it(`of which this user may not read ${name} is refused with what to do`, function () {
+      if (process.platform === "win32" || spawnSync(command, [...args, "true"]).status !== 0) this.skip();
+      expect(complaint()).to.equal("");
+      const path = join(directory, name);
+      chmodSync(path, 0);
+      expect(complaint()).to.match(new RegExp(`^StartError ${path} belongs to another user.*chown -R`));
+    });
+  }
+});

@@ -1,0 +1,18 @@
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { crc32c } from "../../../../src/storage/state/verify/crc32c.ts";
+
+describe("CRC-32C", () => {
+  // RFC 3720, B.4, and the check value of the catalogue of parametrised CRC algorithms.
+  const known: readonly (readonly [string, Uint8Array, number])[] = [
+    ["32 bytes of zeros", new Uint8Array(32), 0x8a9136aa],
+    ["32 bytes of ones", new Uint8Array(32).fill(0xff), 0x62a8ab43],
+    ["32 rising bytes", Uint8Array.from({ length: 32 }, (_, at) => at), 0x46dd794e],
+    ["nine digits", new TextEncoder().encode("123456789"), 0xe3069283],
+    ["nothing", new Uint8Array(0), 0],
+  ];
+  for (const [what, bytes, sum] of known)
+    it(`is that of the standard for ${what}`, () => {
+      expect(crc32c(bytes)).to.equal(sum);
+    });
+});

@@ -1,0 +1,92 @@
+import { readdir } from "node:fs/promises";
+import { join } from "node:path";
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { Board, createBoardMemory } from "../../../../src/actors/runtime/shared-counters.ts";
+import { applyBatch } from "../../../../src/kv/machine/machine.ts";
+import { ReadAhead } from "../../../../src/kv/rows/read-ahead.ts";
+import { inlineJobs } from "../../../../src/storage/snapshot/jobs.ts";
+import { SnapshotDirectory } from "../../../../src/storage/snapshot/snapshot-directory.ts";
+import { LevelStateView } from "../../../../src/storage/state/level-state-view.ts";
+import { type RedoBatch, RedoFile } from "../../../../src/storage/state/redo-file.ts";
+import { StateGenerations } from "../../../../src/storage/state-generations.ts";
+import { finished } from "../../kv/support.ts";
+import {
+  apply,
+  batchOptions,
+  bytes,
+  cleansUp,
+  cleanUp,
+  del,
+  owner,
+  put,
+  TestKeeper,
+  temporaryDirectory,
+} from "./support.ts";
+
+/** A state with `a` and `b`. A batch that changes the one and deletes the other is in its redo file alone. */
+async function withPendingBatch(changes: Partial<RedoBatch> = {}) {
+  const home = await temporaryDirectory();
+  const snapshots = await SnapshotDirectory.open(join(home, "snapshots"));
+  const generations = new StateGenerations(
+    { directory: join(home, "state"), owner },
+    snapshots,
+    new TestKeeper(),
+    inlineJobs,
+  );
+  const opened = await generations.open();
+  const { meta: written } = await apply(opened.storage, opened.meta, [put("a", "1"), put("b", "1")]);
+  const options = { ...batchOptions, readAhead: new ReadAhead() };
+  const pending = finished(applyBatch(written, opened.storage, [put("a", "2"), del("b")], options));
+  const file = new RedoFile(opened.path);
+  file.save({ number: pending.meta.batch, afterIndex: written.appliedIndex, rows: pending.rows, ...changes });
+  file.close();
+  const reopened = async () => {
+    await generations.close(opened);
+    const again = await generations.open();
+    cleanUp(() => generations.close(again));
+    return again;
+  };
+  return { generations, opened, written, pending, reopened };
+}
+
+describe("a batch that LevelDB does not have yet", () => {
+  cleansUp();
+
+  it("is read by a view, by key and in a moment", async () => {
+    const { generations, opened, pending } = await withPendingBatch();
+    cleanUp(() => generations.close(opened));
+    const board = new Board(createBoardMemory());
+    const view = await LevelStateView.open(opened.path, board);
+    cleanUp(() => view.close());
+    expect(view.read(bytes("b")).record).to.include({ modRevision: 2 });
+    board.set("pendingBatch", pending.meta.batch);
+    expect(view.read(bytes("a")).record).to.include({ modRevision: 3 });
+    expect(view.read(bytes("b"))).to.deep.equal({ revision: 4, record: undefined });
+    const moment = view.moment();
+    cleanUp(() => moment.close());
+    expect(moment.revision).to.equal(4);
+    expect(moment.get(bytes("b"))).to.equal(undefined);
+  });
+
+  it("is written at the next start, and its file is removed", async () => {
+    const { pending, reopened } = await withPendingBatch();
+    const { meta, warnings, storage, path } = await reopened();
+    expect({ meta, warnings }).to.deep.equal({ meta: pending.meta, warnings: [] });
+    for (const { key, value } of pending.rows) expect(storage.get(key)).to.deep.equal(Buffer.from(value ?? []));
+    expect(await readdir(path)).not.to.include("redo");
+  });
+
+  for (const [what, changes] of [
+    ["is in the state already", { number: 1 }],
+    ["follows one that was lost", { number: 3 }],
+    ["follows other entries", { afterIndex: 1 }],
+  ] as const) {
+    it(`is dropped at the next start if it ${what}`, async () => {
+      const { written, reopened } = await withPendingBatch(changes);
+      const { meta, warnings, path } = await reopened();
+      expect({ meta, warnings }).to.deep.equal({ meta: written, warnings: [] });
+      expect(await readdir(path)).not.to.include("redo");
+    });
+  }
+});

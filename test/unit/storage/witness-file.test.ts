@@ -1,0 +1,52 @@
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import type { WitnessRecord } from "../../../src/raft/rollback/witness.ts";
+import { WitnessFile } from "../../../src/storage/directory/witness-file.ts";
+
+const record: WitnessRecord = {
+  start: { number: 7, token: 2 ** 46 },
+  startsBefore: [{ number: 6, token: 5 }],
+  floor: { term: 2, index: 9 },
+  isSetBack: true,
+  committedChange: { term: 2, index: 7 },
+  witnessed: [{ nodeId: "n2", incarnation: "b", start: { number: 4, token: 77 }, reach: { term: 3, index: 2 ** 34 } }],
+};
+
+describe("witness.json", () => {
+  let directory: string;
+  let path: string;
+
+  beforeEach(async () => {
+    directory = await mkdtemp(join(tmpdir(), "balsa-witness-"));
+    path = join(directory, "witness.json");
+  });
+
+  afterEach(() => rm(directory, { recursive: true }));
+
+  it("keeps what was written last", async () => {
+    const file = new WitnessFile(path, "a");
+    expect(await file.read()).to.equal(null);
+    await file.write({ ...record, floor: null });
+    await file.write(record);
+    expect(await new WitnessFile(path, "a").read()).to.deep.include(record);
+  });
+
+  it("is nothing to another data directory, nor when any of its bytes has changed", async () => {
+    await new WitnessFile(path, "a").write(record);
+    const whole = await readFile(path);
+    expect(await new WitnessFile(path, "another").read()).to.equal(null);
+    for (let position = 0; position < whole.byteLength; position += 1) {
+      const damaged = Buffer.from(whole);
+      damaged[position] = (damaged[position] ?? 0) ^ 1;
+      await writeFile(path, damaged);
+      const found = await new WitnessFile(path, "a").read();
+      // White space between the parts says nothing.
+      if (found !== null) expect(found).to.deep.include(record);
+    }
+    await writeFile(path, whole.subarray(0, 40));
+    expect(await new WitnessFile(path, "a").read()).to.equal(null);
+  });
+});
