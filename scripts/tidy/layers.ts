@@ -12,7 +12,7 @@ interface Layer {
   readonly types: readonly string[];
 }
 
-const actor = ["base", "storage", "actors/runtime", "actors/protocol"];
+const actor = ["base", "storage/format", "actors/runtime", "actors/protocol"];
 
 /**
  * The layers: folders below `src`, and the other top folders. A file belongs to the last name that matches its path.
@@ -23,15 +23,16 @@ const layers: Readonly<Record<string, Layer>> = {
   raft: { code: [], types: [] },
   kv: { code: [], types: ["raft"] },
   client: { code: ["base"], types: [] },
-  storage: { code: ["base", "raft", "kv"], types: [] },
+  storage: { code: ["base", "raft", "kv", "storage/format"], types: [] },
+  "storage/format": { code: ["base", "kv"], types: ["raft"] },
   "actors/runtime": { code: ["base"], types: [] },
   "actors/protocol": { code: ["base"], types: ["raft", "kv"] },
-  "actors/transport": { code: ["base", "storage"], types: ["raft"] },
+  "actors/transport": { code: ["base", "storage/format"], types: ["raft"] },
   "actors/raft": { code: [...actor, "raft", "actors/transport"], types: ["kv"] },
-  "actors/log": { code: actor, types: ["raft"] },
-  "actors/store": { code: [...actor, "raft", "kv"], types: [] },
+  "actors/log": { code: [...actor, "storage"], types: ["raft"] },
+  "actors/store": { code: [...actor, "storage", "raft", "kv"], types: [] },
   "actors/ingress": { code: [...actor, "raft", "kv"], types: [] },
-  server: { code: [...actor, "raft", "kv", "actors/ingress"], types: [] },
+  server: { code: [...actor, "storage", "raft", "kv", "actors/ingress"], types: [] },
   cluster: { code: ["base", "client", "storage", "actors", "server"], types: ["raft", "kv"] },
   cli: { code: ["base", "client", "storage", "cluster"], types: [] },
   workers: { code: ["storage", "actors", "server"], types: [] },

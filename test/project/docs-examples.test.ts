@@ -1,6 +1,6 @@
 /**
  * @module
- * The programs that the docs show are those under support/examples, and these run.
+ * The programs that the docs show are those in the folder examples, and these run.
  */
 
 import { type ChildProcess, spawn } from "node:child_process";
@@ -17,8 +17,8 @@ import { makeAuthority, makeNodeCertificate } from "../support/certificates.ts";
 import { until } from "../support/until.ts";
 
 const root = new URL("../../../", import.meta.url);
-const sources = new URL("test/cluster/support/examples/", root);
-const compiled = new URL("../cluster/support/examples/", import.meta.url);
+const sources = new URL("test/project/examples/", root);
+const compiled = new URL("./examples/", import.meta.url);
 const pages = ["README.md", ...readdirSync(new URL("docs/", root)).map((name) => `docs/${name}`)].filter((page) =>
   page.endsWith(".md"),
 );

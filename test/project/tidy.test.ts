@@ -75,8 +75,8 @@ describe("the tidy check", () => {
     expect(from('type { A } from "../raft/types.ts"', "src/kv/a.ts")).to.deep.equal([]);
     expect(from('{ a } from "../raft/types.ts"', "src/kv/a.ts")).to.deep.equal(["5: kv may not import code of raft"]);
     expect(from('type { A } from "../../storage/a.ts"', "src/actors/raft/a.ts")).to.have.length(1);
-    expect(from('{ a } from "../client/a.ts"', "src/errors/a.ts")).to.have.length(1);
-    expect(from('{\n  a,\n} from "../client/a.ts"', "src/errors/a.ts")).to.have.length(1);
+    expect(from('{ a } from "../client/a.ts"', "src/base/a.ts")).to.have.length(1);
+    expect(from('{\n  a,\n} from "../client/a.ts"', "src/base/a.ts")).to.have.length(1);
     expect(whys("src/cli/a.ts", `${header}const a = await import("../raft/step.ts");\n`)).to.have.length(1);
   });
 });

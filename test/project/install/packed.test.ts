@@ -72,11 +72,10 @@ describe("the package", () => {
   });
 
   it("holds the code, the types that users see, the pages and the deployment files: nothing else", () => {
-    const folders = readFileSync(posix.join(root, "tsconfig.json"), "utf8").matchAll(/"path": "src\/([\w-]+)/g);
-    const code = [...new Set([...folders].map(([, folder = ""]) => `dist/src/${folder}/*.js`))];
+    const code = readdirSync(posix.join(root, "src")).map((folder) => `dist/src/${folder}/*.js`);
     const kinds = [
       ...code,
-      ...["actor", "client", "cluster", "errors", "store-cache", "tls"].map((folder) => `dist/src/${folder}/*.d.ts`),
+      ...["actors", "base", "client", "cluster"].map((folder) => `dist/src/${folder}/*.d.ts`),
       ...["dist/src/cli/*.json", "dist/threads/*.cjs"],
       ...["CHANGELOG.md", "LICENSE", "README.md", "docs/*.md", "package.json"],
       ...readdirSync(posix.join(root, "scripts/deploy")).map((name) => `scripts/deploy/${name}`),

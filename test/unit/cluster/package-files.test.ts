@@ -11,7 +11,7 @@ const built = fileURLToPath(new URL("../../../src", import.meta.url));
 /** `threadEntry` of a package with these files in `dist`, each written at its second. */
 async function entryWith(seconds: Readonly<Record<string, number>>): Promise<string> {
   const dist = join(await temporaryDirectory(), "dist");
-  await cp(join(built, "errors"), join(dist, "src/errors"), { recursive: true });
+  await cp(join(built, "base/errors"), join(dist, "src/base/errors"), { recursive: true });
   await cp(join(built, "cluster/package-files.js"), join(dist, "src/cluster/package-files.js"));
   await writeFile(join(dist, "package.json"), '{ "type": "module" }');
   for (const [name, second] of Object.entries(seconds)) {
