@@ -1,0 +1,89 @@
+/**
+ * @module
+ * `balsa cache list|show|put|remove|get|forget`.
+ */
+
+import { BalsaError } from "../../../base/errors/balsa-error.ts";
+import type { CacheGroupOptions, CacheGroupStatus, CacheSource } from "../../../client/api/caches.ts";
+import { type Flags, parseBytes, UsageError } from "../args/resolve.ts";
+import { outputOf, textFlag, withClient } from "../io/open-client.ts";
+import { type OutputFormat, print, printDone, printJson, printTable } from "../io/print.ts";
+import type { CacheCommandName } from "./cache-program.ts";
+
+const counters = ["hits", "misses", "loads", "evictions", "entries", "bytes"] as const;
+
+/** Gives the exit code: 0, or 1 when it failed. Throws a UsageError for wrong usage. */
+export async function runCacheCommand(
+  name: CacheCommandName,
+  [group = "", key = ""]: readonly string[],
+  flags: Flags,
+): Promise<number> {
+  const output = outputOf(flags);
+  const settings = name === "put" ? groupOf(flags) : undefined;
+  return await withClient(flags, settings !== undefined || name === "remove", async (client) => {
+    switch (name) {
+      case "list":
+        printGroups(output, await client.caches.list());
+        return 0;
+      case "show":
+        // Settings are of many kinds: only JSON says them all.
+        printJson(await client.caches.get(group));
+        return 0;
+      case "put":
+        if (settings !== undefined) await client.caches.put(group, settings);
+        printDone(output, { group });
+        return 0;
+      case "remove":
+        await client.caches.delete(group);
+        printDone(output, { group });
+        return 0;
+      case "get": {
+        const value = await client.cache(group).get(key);
+        if (value === undefined) throw new BalsaError("KEY_NOT_FOUND", "the source of the group has no such key");
+        process.stdout.write(value);
+        if (process.stdout.isTTY) process.stdout.write("\n");
+        return 0;
+      }
+      case "forget":
+        await client.cache(group).forget(key);
+        printDone(output, { group, key });
+        return 0;
+    }
+  });
+}
+
+function groupOf(flags: Flags): CacheGroupOptions {
+  const bytesMax = textFlag(flags, "bytesMax");
+  return {
+    source: sourceOf(textFlag(flags, "prefix"), textFlag(flags, "origin")),
+    bytesMax: bytesMax === undefined ? undefined : bytesOf(bytesMax),
+    ttl: textFlag(flags, "ttl"),
+    staleWhileRevalidate: textFlag(flags, "stale"),
+    timeout: textFlag(flags, "timeout"),
+    // Left out when off: nodes of earlier releases reject these fields.
+    followCacheControl: flags["followCacheControl"] === true ? true : undefined,
+    passContentType: flags["passContentType"] === true ? true : undefined,
+  };
+}
+
+function sourceOf(prefix: string | undefined, url: string | undefined): CacheSource {
+  if (prefix !== undefined) return { store: { prefix } };
+  if (url !== undefined) return { origin: { url } };
+  throw new UsageError(
+    "say where the values come from: --prefix for keys of the store, or --origin for an HTTP server",
+  );
+}
+
+function bytesOf(text: string): number {
+  const bytes = parseBytes(/^\d+$/.test(text) ? Number(text) : text);
+  if (bytes !== undefined) return bytes;
+  throw new UsageError(`--bytes-max: ${JSON.stringify(text)} is no number of bytes, such as 1000000 or 64MiB`);
+}
+
+/** A line a group; `json` is an array of all that the node said. */
+function printGroups(output: OutputFormat, groups: readonly CacheGroupStatus[]): void {
+  if (output === "json") return printJson(groups);
+  const rows = groups.map((group) => [group.name, ...counters.map((counter) => String(group[counter]))]);
+  if (output === "table") return printTable(["group", ...counters], rows);
+  for (const row of rows) print(row.map((cell, at) => (at === 0 ? cell : `${counters[at - 1]}=${cell}`)).join(" "));
+}

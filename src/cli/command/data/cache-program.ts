@@ -1,0 +1,75 @@
+/**
+ * @module
+ * `balsa cache`: its commands, their arguments and options, and an example of each.
+ */
+
+import { type Command, Option } from "commander";
+import { addSettings, outputOption } from "../args/option.ts";
+import { clientSettings } from "../args/settings.ts";
+import type { Run } from "./run-program.ts";
+
+export type CacheCommandName = "list" | "show" | "put" | "remove" | "get" | "forget";
+
+interface Shape {
+  readonly usage: string;
+  readonly description: string;
+  readonly options?: readonly Option[];
+  readonly example: string;
+}
+
+const groupOptions: readonly Option[] = [
+  new Option("--prefix <prefix>", "values are those of the store's keys with this prefix").conflicts("origin"),
+  new Option("--origin <url>", "values come from this folder of an HTTP server, ending in /"),
+  new Option("--bytes-max <bytes>", "bytes of keys and values that each node keeps (default 64MiB)"),
+  new Option("--ttl <time>", "load a value anew after this time"),
+  new Option("--stale <time>", "serve an expired value so long while a new one is loaded"),
+  new Option("--timeout <time>", "how long the source may take (default 5s)"),
+  new Option("--follow-cache-control", "with --origin: keep a response only as long as its headers allow (RFC 9111)"),
+  new Option("--pass-content-type", "with --origin: serve values with the origin's Content-Type"),
+];
+
+const shapes: Readonly<Record<CacheCommandName, Shape>> = {
+  list: {
+    usage: "list",
+    description: "print the groups and the counters of one node",
+    example: "balsa cache list -o table",
+  },
+  show: {
+    usage: "show <group>",
+    description: "print the settings and counters of a group",
+    example: "balsa cache show users",
+  },
+  put: {
+    usage: "put <group>",
+    description: "make a group on all nodes, or change it",
+    options: groupOptions,
+    example:
+      "balsa cache put users --prefix users/\nbalsa cache put images --origin http://127.0.0.1:3000/images/ --ttl 5m",
+  },
+  remove: { usage: "remove <group>", description: "end a group on all nodes", example: "balsa cache remove users" },
+  get: {
+    usage: "get <group> <key>",
+    description: "print a value (exit 1 if the source does not have it)",
+    example: "balsa cache get users ann",
+  },
+  forget: {
+    usage: "forget <group> <key>",
+    description: "make all nodes load a key anew",
+    example: "balsa cache forget images logo.png",
+  },
+};
+
+/** `run` is given the code of the command that runs. */
+export function addCacheCommands(program: Command, run: Run): void {
+  const cache = program.command("cache").description("cache groups, which keep values in memory").exitOverride();
+  for (const [name, { usage, description, options = [], example }] of Object.entries(shapes)) {
+    const command = cache.command(usage).description(description);
+    for (const option of [...options, outputOption()]) command.addOption(option);
+    addSettings(command, clientSettings)
+      .addHelpText("after", `\nExample:\n  ${example.replaceAll("\n", "\n  ")}`)
+      .action(async () => {
+        const { runCacheCommand } = await import("./cache-command.ts");
+        run.code = await runCacheCommand(name as CacheCommandName, command.args, command.opts());
+      });
+  }
+}

@@ -1,0 +1,176 @@
+/**
+ * @module
+ * `balsa get|put|del|keys|txn|compact|status`: data goes to stdout, everything else to stderr.
+ */
+
+import { BalsaError } from "../../../base/errors/balsa-error.ts";
+import type { Condition } from "../../../client/api/put.ts";
+import type { BalsaClient } from "../../../client/balsa-client.ts";
+import type { KeyRange, ReadOptions } from "../../../client/call/range.ts";
+import { claimStdin, isStdin } from "../args/file-name.ts";
+import { type Flags, UsageError } from "../args/resolve.ts";
+import { adviceOnPattern, adviceOnValue } from "../io/advice.ts";
+import { deletesEverything, mayDelete, mayGoOn } from "../io/confirm.ts";
+import {
+  advise,
+  complain,
+  levelOf,
+  numberFlag,
+  outputOf,
+  type Progress,
+  readStdin,
+  tell,
+  textFlag,
+  withClient,
+} from "../io/open-client.ts";
+import { printDeleted, printDone, printPut, printStatus, printValue } from "../io/print.ts";
+import { ItemPrinter, printTransaction } from "../io/print-items.ts";
+import { keyOf, rangeOf } from "../io/range-flags.ts";
+import { transactionText } from "./transaction-text.ts";
+
+export type DataCommandName = "get" | "put" | "del" | "keys" | "txn" | "compact" | "status";
+
+const writing: ReadonlySet<DataCommandName> = new Set(["put", "del", "txn", "compact"]);
+
+/** Gives the exit code: 0, or 1 when it failed or the key does not exist. Throws a UsageError for wrong usage. */
+export async function runDataCommand(name: DataCommandName, args: readonly string[], flags: Flags): Promise<number> {
+  return await withClient(flags, writing.has(name), async (client, progress) => {
+    switch (name) {
+      case "get":
+        return flags["prefix"] === true
+          ? await list(client, { prefix: args[0] ?? "" }, { ...flags, values: true }, progress)
+          : await get(client, keyOf(args), flags);
+      case "put":
+        return await put(client, keyOf(args), args[1], flags, progress);
+      case "del":
+        return await del(client, args, flags);
+      case "keys":
+        return await list(
+          client,
+          rangeOf(args[0] === undefined ? undefined : { prefix: args[0] }, flags) ?? { prefix: "" },
+          flags,
+          progress,
+        );
+      case "txn":
+        return await txn(client, args[0], flags, progress);
+      case "compact":
+        return await compact(client, args[0] ?? "", flags);
+      case "status":
+        return await status(client, flags);
+    }
+  });
+}
+
+async function get(client: BalsaClient, key: string, flags: Flags): Promise<number> {
+  const found = await client.get(key, readOptionsOf(flags));
+  if (found === undefined) {
+    tell(`the key ${JSON.stringify(key)} does not exist`);
+    tell(adviceOnPattern(key));
+    return 1;
+  }
+  printValue(outputOf(flags), key, found);
+  return 0;
+}
+
+async function put(
+  client: BalsaClient,
+  key: string,
+  given: string | undefined,
+  flags: Flags,
+  progress: Progress,
+): Promise<number> {
+  if (given === undefined) claimStdin("the value");
+  const value = given ?? (await readStdin("the value", progress));
+  if (given === undefined && value.length === 0) {
+    tell(`no value was given, and stdin is empty: ${JSON.stringify(key)} gets an empty value`);
+  }
+  if (given !== undefined) tell(adviceOnValue(given));
+  const [ttlMs, lease, condition] = [numberFlag(flags, "ttl"), textFlag(flags, "lease"), conditionOf(flags)];
+  printPut(outputOf(flags), key, await client.put(key, value, { ttlMs, lease, condition }));
+  return 0;
+}
+
+async function del(client: BalsaClient, args: readonly string[], flags: Flags): Promise<number> {
+  const output = outputOf(flags);
+  if (flags["prefix"] === true) {
+    const prefix = args[0] ?? "";
+    if (!(await mayDelete(client, prefix, flags))) return 1;
+    printDeleted(output, prefix, await client.deleteRange({ prefix }));
+    return 0;
+  }
+  const condition = conditionOf(flags);
+  const key = keyOf(args);
+  const options = condition === undefined || condition === "absent" ? {} : { condition };
+  const result = await client.delete(key, options);
+  printDeleted(output, key, result);
+  if (result.deleted === 0) tell(adviceOnPattern(key));
+  return 0;
+}
+
+async function list(client: BalsaClient, range: KeyRange, flags: Flags, progress: Progress): Promise<number> {
+  const order = flags["reverse"] === true ? ("desc" as const) : undefined;
+  const options = { ...readOptionsOf(flags), order, limit: numberFlag(flags, "limit") };
+  const values = flags["values"] === true;
+  const items = values ? client.list(range, options) : client.keys(range, options);
+  const printer = new ItemPrinter(outputOf(flags), values);
+  let count = 0;
+  for await (const item of items) {
+    if (!(await printer.print(item))) return 0;
+    count += 1;
+    progress.text = `${count} keys so far`;
+  }
+  await printer.end();
+  const { prefix } = range;
+  if (count === 0 && typeof prefix === "string") tell(adviceOnPattern(prefix));
+  return 0;
+}
+
+async function txn(client: BalsaClient, given: string | undefined, flags: Flags, progress: Progress): Promise<number> {
+  const fromStdin = given === undefined || isStdin(given);
+  if (fromStdin) claimStdin("the transaction");
+  const json = transactionText(fromStdin ? await readStdin("the transaction", progress) : given);
+  const question = "This transaction may delete the whole store. Go on?";
+  if (deletesEverything(JSON.parse(json)) && !(await mayGoOn(question, flags))) return 1;
+  printTransaction(outputOf(flags), await client.txnJson(json));
+  return 0;
+}
+
+async function compact(client: BalsaClient, given: string, flags: Flags): Promise<number> {
+  const revision = /^[1-9]\d{0,14}$/.test(given) ? Number(given) : 0;
+  if (revision === 0) throw new UsageError(`${JSON.stringify(given)} is not a revision, a whole number above 0`);
+  const { compactedRevision } = await client.compact(revision);
+  printDone(outputOf(flags), { compactedRevision: String(compactedRevision) });
+  return 0;
+}
+
+/** Asks every endpoint; fails when none answers. */
+async function status(client: BalsaClient, flags: Flags): Promise<number> {
+  const asked = client.endpoints.map(async (endpoint) => ({ endpoint, status: await client.status(endpoint) }));
+  const answers = [];
+  let silence: BalsaError | undefined;
+  for (const settled of await Promise.allSettled(asked)) {
+    if (settled.status === "fulfilled") answers.push(settled.value);
+    else if (settled.reason instanceof BalsaError) {
+      silence = settled.reason;
+      complain(silence, false);
+    } else throw settled.reason;
+  }
+  if (answers.length === 0 && silence !== undefined) advise(silence, client, flags);
+  printStatus(outputOf(flags), answers);
+  return answers.length > 0 ? 0 : 1;
+}
+
+function readOptionsOf(flags: Flags): ReadOptions {
+  const level = levelOf(flags);
+  const maxAgeMs = numberFlag(flags, "maxAge");
+  if (maxAgeMs !== undefined && level !== "stale")
+    throw new UsageError("--max-age can only be used with --level stale");
+  return { level, maxAgeMs, revision: numberFlag(flags, "revision") };
+}
+
+function conditionOf(flags: Flags): Condition | undefined {
+  if (flags["ifAbsent"] === true) return "absent";
+  if (flags["ifPresent"] === true) return "present";
+  const modRevision = numberFlag(flags, "ifRevision");
+  return modRevision === undefined ? undefined : { modRevision };
+}

@@ -1,0 +1,139 @@
+/**
+ * @module
+ * The commands that read and write what a cluster stores: their arguments, options, and an example of each.
+ */
+
+import { type Command, Option } from "commander";
+import { addSettings, durationOf, levelOption, limitOf, outputOption, revisionOf, yesOption } from "../args/option.ts";
+import { clientSettings } from "../args/settings.ts";
+import type { DataCommandName } from "./data-command.ts";
+
+interface Shape {
+  readonly usage: string;
+  readonly description: string;
+  readonly options?: readonly Option[];
+  readonly example: string;
+}
+
+const maxAge = new Option("--max-age <time>", "with --level stale: refuse older answers, such as 500ms or 5s");
+const revision = new Option("--revision <revision>", "as of this revision").argParser(revisionOf);
+const readOptions: readonly Option[] = [levelOption(), maxAge.argParser(durationOf), revision];
+const prefix = (what: string): Option => new Option("--prefix", `${what} all keys with this prefix`);
+const start = new Option("--start <key>", "from this key on");
+const end = new Option("--end <key>", "up to before this key");
+const ifRevision = new Option("--if-revision <revision>", "only if the key was last changed at this revision");
+ifRevision.argParser(revisionOf);
+const ifPresent = new Option("--if-present", "only if the key exists");
+
+const shapes: Readonly<Record<DataCommandName, Shape>> = {
+  get: {
+    usage: "get <key>",
+    description: "print the value of a key (exit 1 if it does not exist)",
+    options: [...readOptions, prefix("print")],
+    example: "balsa get config/port\nbalsa get config/ --prefix -o table",
+  },
+  put: {
+    usage: "put <key> [value]",
+    description: "store a value; without one, read raw bytes from stdin",
+    options: [
+      new Option("--ttl <time>", "delete the key after this time, such as 30s, 5m or 7d").argParser(durationOf),
+      new Option("--lease <id>", "delete the key when this lease ends").conflicts("ttl"),
+      new Option("--if-absent", "only if the key does not exist").conflicts(["ifPresent", "ifRevision"]),
+      ifPresent,
+      ifRevision.conflicts("ifPresent"),
+    ],
+    example: "balsa put config/port 8080\nbalsa put blob < file.bin\nbalsa put alive yes --ttl 30s --if-absent",
+  },
+  del: {
+    usage: "del <key>",
+    description: "delete a key, and print how many were deleted",
+    options: [prefix("delete").conflicts(["ifPresent", "ifRevision"]), ifPresent, ifRevision, yesOption()],
+    example: "balsa del config/port\nbalsa del config/ --prefix",
+  },
+  keys: {
+    usage: "keys [prefix]",
+    description: "list keys, all as of one revision",
+    options: [
+      start,
+      end,
+      new Option("--limit <n>", "print at most this many").argParser(limitOf),
+      new Option("--reverse", "in descending order"),
+      new Option("--values", "print each key on a line, then its value"),
+      ...readOptions,
+    ],
+    example: "balsa keys config/\nbalsa keys --start a --end n --values -o json   (one line per key)",
+  },
+  txn: {
+    usage: "txn [json]",
+    description: "execute a transaction, as JSON; without one, or with -, read it from stdin",
+    options: [yesOption()],
+    example: `balsa txn '{"if":[{"key":"a","target":"version","op":"=","operand":0}],"then":[{"put":{"key":"a","value":"1"}}]}'`,
+  },
+  compact: {
+    usage: "compact <revision>",
+    description: "drop all revisions older than this one",
+    example: "balsa compact 1000",
+  },
+  status: {
+    usage: "status",
+    description: "print the status of each endpoint",
+    example: "balsa status -o table",
+  },
+};
+
+export type LeaseCommandName = "grant" | "keepalive" | "list" | "get" | "revoke";
+
+const leaseShapes: Readonly<Record<LeaseCommandName, Shape>> = {
+  grant: {
+    usage: "grant <ttl>",
+    description: "grant a lease, and print its id",
+    example: "balsa put alive yes --lease $(balsa lease grant 30s)",
+  },
+  keepalive: {
+    usage: "keepalive <id>",
+    description: "renew a lease until Ctrl-C (exit 1 if it ends)",
+    options: [new Option("--once", "renew it once, and exit")],
+    example: "balsa lease keepalive 7",
+  },
+  list: { usage: "list", description: "print the leases", example: "balsa lease list -o table" },
+  get: {
+    usage: "get <id>",
+    description: "print the remaining time and the keys of a lease",
+    example: "balsa lease get 7",
+  },
+  revoke: {
+    usage: "revoke <id>",
+    description: "end a lease and delete its keys",
+    options: [yesOption()],
+    example: "balsa lease revoke 7",
+  },
+};
+
+/** `exit` is given the code of the command that runs. */
+export function addDataCommands(program: Command, exit: { code: number }): void {
+  for (const [name, shape] of Object.entries(shapes)) {
+    addCommand(program, shape).action(async (...given: unknown[]) => {
+      const command = given.at(-1) as Command;
+      const { runDataCommand } = await import("./data-command.ts");
+      exit.code = await runDataCommand(name as DataCommandName, command.args, command.opts());
+    });
+  }
+  const lease = program
+    .command("lease")
+    .description("leases, which delete their keys unless they are renewed")
+    .exitOverride();
+  for (const [name, shape] of Object.entries(leaseShapes)) {
+    addCommand(lease, shape).action(async (...given: unknown[]) => {
+      const command = given.at(-1) as Command;
+      const { runLeaseCommand } = await import("./lease-command.ts");
+      exit.code = await runLeaseCommand(name as LeaseCommandName, command.args[0] ?? "", command.opts());
+    });
+  }
+}
+
+function addCommand(parent: Command, { usage, description, options = [], example }: Shape): Command {
+  const command = parent.command(usage).description(description);
+  for (const option of [...options, outputOption()]) command.addOption(option);
+  const indented = example.replaceAll("\n", "\n  ");
+  return addSettings(command, clientSettings).addHelpText("after", `\nExample:\n  ${indented}`);
+}

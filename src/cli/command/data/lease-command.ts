@@ -1,0 +1,101 @@
+/**
+ * @module
+ * `balsa lease grant|keepalive|list|get|revoke`.
+ */
+
+import { setTimeout as pause } from "node:timers/promises";
+import { InvalidArgumentError } from "commander";
+import { BalsaError } from "../../../base/errors/balsa-error.ts";
+import type { Lease } from "../../../client/api/leases.ts";
+import type { BalsaClient } from "../../../client/balsa-client.ts";
+import { isPassing } from "../../../client/call/call.ts";
+import { withoutCall } from "../../../client/support/refusal.ts";
+import { durationOf } from "../args/option.ts";
+import { type Flags, UsageError } from "../args/resolve.ts";
+import { isMany, mayGoOn, promptOf } from "../io/confirm.ts";
+import { complain, outputOf, type Progress, untilInterrupted, withClient } from "../io/open-client.ts";
+import { printDone } from "../io/print.ts";
+import { printGranted, printKept, printLeases } from "../io/print-items.ts";
+import type { LeaseCommandName } from "./data-program.ts";
+
+/** Asked for so often within its TTL. */
+const keepAlivesPerTtl = 4;
+const retryPauseMs = 1_000;
+const ttlMsMin = 1_000;
+
+/** Gives the exit code: 0, or 1 when it failed. Throws a UsageError for wrong usage. */
+export async function runLeaseCommand(name: LeaseCommandName, given: string, flags: Flags): Promise<number> {
+  const output = outputOf(flags);
+  return await withClient(flags, name === "grant" || name === "revoke", async (client, progress) => {
+    switch (name) {
+      case "grant":
+        printGranted(output, await client.leases.grant(ttlOf(given)));
+        return 0;
+      case "keepalive":
+        return await keepAlive(client, given, flags, progress);
+      case "list": {
+        const leases: Lease[] = [];
+        for await (const lease of client.leases.list()) leases.push(lease);
+        printLeases(output, leases);
+        return 0;
+      }
+      case "get":
+        printLeases(output, [await client.leases.get(given)]);
+        return 0;
+      case "revoke":
+        if (!(await mayRevoke(client, given, flags))) return 1;
+        await client.leases.revoke(given);
+        printDone(output, { id: given });
+        return 0;
+    }
+  });
+}
+
+/** Its keys go with it: asks before that are many. */
+async function mayRevoke(client: BalsaClient, id: string, flags: Flags): Promise<boolean> {
+  if (promptOf(flags) === undefined) return true;
+  const { keys } = await client.leases.get(id);
+  return !isMany(keys) || (await mayGoOn(`This deletes the ${keys.length} keys of lease ${id}. Go on?`, flags));
+}
+
+/**
+ * Until Ctrl-C, or until the cluster says that the lease has ended. While no node answers, and while there is no leader,
+ * it goes on asking: a new leader gives every lease its whole TTL again.
+ */
+async function keepAlive(client: BalsaClient, id: string, flags: Flags, progress: Progress): Promise<number> {
+  const { text } = progress;
+  const output = outputOf(flags);
+  const signal = untilInterrupted();
+  let pauseMs = retryPauseMs;
+  let failing = false;
+  while (!signal.aborted) {
+    try {
+      const kept = await client.leases.keepAlive(id, { signal });
+      printKept(output, kept);
+      if (flags["once"] === true) return 0;
+      pauseMs = kept.ttlMs / keepAlivesPerTtl;
+      failing = false;
+      progress.text = "";
+    } catch (cause) {
+      if (signal.aborted) return 0;
+      if (!(cause instanceof BalsaError) || !isPassing(cause) || flags["once"] === true) throw cause;
+      if (!failing) complain(new BalsaError(cause.code, `${withoutCall(cause)}; trying again until Ctrl-C`), false);
+      pauseMs = Math.min(pauseMs, retryPauseMs);
+      failing = true;
+      progress.text = text;
+    }
+    await pause(pauseMs, undefined, { signal }).catch(() => undefined);
+  }
+  return 0;
+}
+
+function ttlOf(text: string): number {
+  try {
+    const ttlMs = durationOf(text);
+    if (ttlMs < ttlMsMin) throw new InvalidArgumentError("A lease lives for 1s at least.");
+    return ttlMs;
+  } catch (cause) {
+    if (cause instanceof InvalidArgumentError) throw new UsageError(`${JSON.stringify(text)}: ${cause.message}`);
+    throw cause;
+  }
+}

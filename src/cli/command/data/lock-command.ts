@@ -1,0 +1,138 @@
+/**
+ * @module
+ * `balsa lock`: waits for a lock, runs a command while it is held, and hands on how that ended.
+ */
+
+import { setTimeout as pause } from "node:timers/promises";
+import { BalsaError } from "../../../base/errors/balsa-error.ts";
+import { messageOf } from "../../../base/errors/caught.ts";
+import type { BalsaClient } from "../../../client/balsa-client.ts";
+import { isPassing } from "../../../client/call/call.ts";
+import type { Lock } from "../../../client/recipes/lock.ts";
+import { withProgress } from "../../../cluster/launch/progress.ts";
+import { type Flags, UsageError } from "../args/resolve.ts";
+import { clientVariables, numberFlag, outputOf, withLastingClient } from "../io/open-client.ts";
+import { printJson, printTable } from "../io/print.ts";
+import { reportSilence } from "../io/silence.ts";
+import { Foreground } from "./foreground.ts";
+
+/** As `timeout` has it for its own failures: a command seldom ends with it. */
+export const lostCode = 125;
+
+const ttlMsMin = 1_000;
+const pauseMs = 500;
+
+/** Gives the command's exit code, 1 when the lock was not to be had, `lostCode` when it was lost. */
+export async function runLockCommand(name: string, command: readonly string[], flags: Flags): Promise<number> {
+  if (name === "") throw new UsageError("a lock needs a name, as in balsa lock nightly -- ./backup.sh");
+  const ttlMs = numberFlag(flags, "ttl");
+  if (ttlMs !== undefined && ttlMs < ttlMsMin) throw new UsageError(`--ttl: ${ttlMs} ms is too short; 1s is the least`);
+  const foreground = new Foreground();
+  return await withLastingClient(flags, async (client) => {
+    const lock = await withProgress(
+      () => `waiting for the lock ${JSON.stringify(name)}`,
+      () => acquire(client, name, flags, foreground.interrupted),
+    );
+    if (lock === undefined) return foreground.interruptedCode;
+    try {
+      if (foreground.interrupted.aborted) return foreground.interruptedCode;
+      return command.length === 0
+        ? await hold(lock, flags, foreground.interrupted)
+        : await runHolding(lock, command, flags, foreground);
+    } finally {
+      await lock.release();
+    }
+  });
+}
+
+/**
+ * Undefined when a signal came first. Goes on trying while the cluster fails over or nobody answers; whoever lost its
+ * place in line meanwhile begins again at its end.
+ */
+async function acquire(
+  client: BalsaClient,
+  name: string,
+  flags: Flags,
+  signal: AbortSignal,
+): Promise<Lock | undefined> {
+  const waitMs = numberFlag(flags, "wait");
+  const untilMs = performance.now() + (waitMs ?? Number.POSITIVE_INFINITY);
+  const acquired = new AbortController();
+  void reportSilence(client, AbortSignal.any([signal, acquired.signal]));
+  try {
+    for (;;) {
+      const leftMs = waitMs === undefined ? undefined : Math.max(0, Math.round(untilMs - performance.now()));
+      try {
+        return await client.lock(name, { ttlMs: numberFlag(flags, "ttl"), waitMs: leftMs, signal });
+      } catch (cause) {
+        if (signal.aborted) return undefined;
+        if (!(cause instanceof BalsaError)) throw cause;
+        if (performance.now() >= untilMs) throw whyNot(cause, name, waitMs ?? 0);
+        if (!isPassing(cause) && cause.code !== "LEASE_NOT_FOUND") throw cause;
+      }
+      await pause(pauseMs, undefined, { signal }).catch(() => undefined);
+    }
+  } finally {
+    acquired.abort();
+  }
+}
+
+function whyNot(cause: BalsaError, name: string, waitMs: number): BalsaError {
+  if (cause.code !== "TIMEOUT" || cause.outcome !== "not-applied") return cause;
+  const waited = waitMs === 0 ? "" : ` after ${waitMs} ms`;
+  return new BalsaError("TIMEOUT", `the lock ${JSON.stringify(name)} is still held by another${waited}`);
+}
+
+async function runHolding(
+  lock: Lock,
+  command: readonly string[],
+  flags: Flags,
+  foreground: Foreground,
+): Promise<number> {
+  const env = {
+    ...clientVariables(flags),
+    BALSA_LOCK_NAME: lock.name,
+    BALSA_LOCK_KEY: lock.key,
+    BALSA_LOCK_FENCE: String(lock.fence),
+  };
+  if (lock.lost.aborted) {
+    process.stderr.write(`balsa: ${lostText(lock)}; the command was not started\n`);
+    return lostCode;
+  }
+  const child = foreground.start(command, { env });
+  let ending: Promise<void> | undefined;
+  const onLost = (): void => {
+    process.stderr.write(`balsa: ${lostText(lock)}; ending the command\n`);
+    ending = child.end(numberFlag(flags, "grace") ?? 0);
+  };
+  lock.lost.addEventListener("abort", onLost, { once: true });
+  const code = await child.ended;
+  lock.lost.removeEventListener("abort", onLost);
+  if (ending === undefined) return code;
+  await ending;
+  return lostCode;
+}
+
+/** Until Ctrl-C: for scripts that do their work beside this process. */
+async function hold(lock: Lock, flags: Flags, interrupted: AbortSignal): Promise<number> {
+  const { name, key, fence } = lock;
+  const output = outputOf(flags);
+  if (output === "json") printJson({ name, key, fence });
+  else if (output === "table") printTable(["name", "key", "fence"], [[name, key, String(fence)]]);
+  else process.stdout.write(`${key}\n`);
+  await firstOf([lock.lost, interrupted]);
+  if (!lock.lost.aborted) return 0;
+  process.stderr.write(`balsa: ${lostText(lock)}\n`);
+  return lostCode;
+}
+
+/** Keeps the process alive: the signals of a lock do not. */
+async function firstOf(signals: readonly AbortSignal[]): Promise<void> {
+  const first = AbortSignal.any([...signals]);
+  await pause(2 ** 31 - 1, undefined, { signal: first }).catch(() => undefined);
+  if (!first.aborted) await firstOf(signals);
+}
+
+function lostText({ name, lost }: Lock): string {
+  return `the lock ${JSON.stringify(name)} is lost (${messageOf(lost.reason)})`;
+}

@@ -1,0 +1,87 @@
+/**
+ * @module
+ * The commands that run another one: what they take, and an example of each.
+ */
+
+import { type Command, Option } from "commander";
+import { addSettings, durationOf, durationOrZeroOf, outputOption, sinceOf } from "../args/option.ts";
+import { clientSettings } from "../args/settings.ts";
+
+/** What one run of the command line is about, beside commander's own values. */
+export interface Run {
+  /** The exit code of the command that runs. */
+  code: number;
+  /** The command that was given after `--`, word by word. */
+  command?: readonly string[];
+}
+
+const lockHelp = `
+The command gets BALSA_LOCK_NAME, BALSA_LOCK_KEY and BALSA_LOCK_FENCE (a number that rises with every holder) in its
+environment. It is started without a shell. Without a command, balsa lock prints the lock's key and holds it until Ctrl-C.
+
+Exit code: that of the command, or 128+n if signal n ended it. 125: the lock was lost, and the command was ended. 126 and
+127: the command cannot be run. 1: the lock was not free within --wait.
+
+Examples:
+  balsa lock nightly -- ./backup.sh --full
+  balsa lock deploy --wait 0 -- make deploy     (fails if the lock is taken)`;
+
+const watchHelp = `
+With a command, balsa watch runs it for each change, one after the other, without a shell. The command gets the value on
+stdin: nothing for a delete, and with -o json the whole change as a line of JSON. Its environment has BALSA_WATCH_KIND (put
+or delete), BALSA_WATCH_KEY, BALSA_WATCH_KEY_BASE64 (for keys that are not text), BALSA_WATCH_REVISION and BALSA_WATCH_ID.
+--since with that id continues after this change.
+
+Examples:
+  balsa watch config/ --prefix
+  balsa watch config/port --since 42 -o json     (one line per change)
+  balsa watch config/ --prefix -- ./reload.sh`;
+
+export function addRunCommands(program: Command, run: Run): void {
+  const lock = program.command("lock <name>").description("run a command under a lock");
+  lock.usage("[options] <name> [-- command…]");
+  lock
+    .addOption(
+      new Option("--ttl <time>", "how long the lock stays taken after its holder disappeared (default 10s)").argParser(
+        durationOf,
+      ),
+    )
+    .addOption(
+      new Option("--wait <time>", "how long to wait for the lock; 0 fails at once if it is taken").argParser(
+        durationOrZeroOf,
+      ),
+    )
+    .addOption(
+      new Option("--grace <time>", "if the lock is lost, send SIGKILL this long after SIGTERM")
+        .argParser(durationOrZeroOf)
+        .default(5_000, "5s"),
+    )
+    .addOption(outputOption());
+  addSettings(lock, clientSettings)
+    .addHelpText("after", lockHelp)
+    .action(async (name: string) => {
+      const { runLockCommand } = await import("./lock-command.ts");
+      run.code = await runLockCommand(name, run.command ?? [], lock.opts());
+    });
+
+  const watch = program.command("watch [key]").description("print changes until Ctrl-C, or run a command for each");
+  watch.usage("[options] [key] [-- command…]");
+  watch
+    .addOption(new Option("--prefix", "watch all keys with this prefix"))
+    .addOption(new Option("--start <key>", "from this key on"))
+    .addOption(new Option("--end <key>", "up to before this key"))
+    .addOption(new Option("--since <revision>", "start with the changes after this revision").argParser(sinceOf))
+    .addOption(new Option("--prev", "add what the key was before"))
+    .addOption(
+      new Option("--on-failure <what>", "if the command fails: exit with its code, go on, or run it again")
+        .choices(["stop", "continue", "retry"])
+        .default("stop"),
+    )
+    .addOption(outputOption());
+  addSettings(watch, clientSettings)
+    .addHelpText("after", watchHelp)
+    .action(async (key: string | undefined) => {
+      const { runWatchCommand } = await import("./watch-command.ts");
+      run.code = await runWatchCommand(key, run.command ?? [], watch.opts());
+    });
+}

@@ -1,0 +1,127 @@
+/**
+ * @module
+ * `balsa watch`: prints the changes of a range, or runs a command for each.
+ */
+
+import { isUtf8 } from "node:buffer";
+import { setTimeout as pause } from "node:timers/promises";
+import type { Change } from "../../../client/api/change.ts";
+import { base64Of } from "../../../client/support/base64.ts";
+import { textOf } from "../../../client/support/bytes.ts";
+import { type Flags, UsageError } from "../args/resolve.ts";
+import { clientVariables, outputOf, textFlag, withLastingClient } from "../io/open-client.ts";
+import { ChangePrinter, changeJson } from "../io/print-items.ts";
+import { keyOf, rangeOf } from "../io/range-flags.ts";
+import { reportSilence } from "../io/silence.ts";
+import { Foreground } from "./foreground.ts";
+
+const retryPauseMsMin = 1_000;
+const retryPauseMsMax = 60_000;
+
+/** Until Ctrl-C, then 0; the exit code of a command that failed, unless it is to go on. */
+export async function runWatchCommand(
+  key: string | undefined,
+  command: readonly string[],
+  flags: Flags,
+): Promise<number> {
+  const named = key === undefined ? undefined : { key: keyOf([key]) };
+  const range = rangeOf(flags["prefix"] === true ? { prefix: key ?? "" } : named, flags);
+  if (range === undefined)
+    throw new UsageError('a key is required, or --start or --end; balsa watch "" --prefix watches all');
+  if (command.length > 0) requireUsable(flags);
+  const foreground = new Foreground();
+  const signal = foreground.interrupted;
+  return await withLastingClient(flags, async (client) => {
+    const since = sinceIn(flags);
+    const changes = client.watch(range, { since, previous: flags["prev"] === true, signal });
+    const ended = new AbortController();
+    void reportSilence(client, AbortSignal.any([signal, ended.signal]));
+    const printer = new ChangePrinter(outputOf(flags));
+    const runner = command.length === 0 ? undefined : new ChangeRunner(command, flags, foreground);
+    try {
+      for await (const change of changes) {
+        const code = await (runner?.run(change) ?? printer.print(change).then((read) => (read ? undefined : 0)));
+        if (code !== undefined) return code;
+      }
+    } catch (cause) {
+      if (!signal.aborted) throw cause;
+    } finally {
+      ended.abort();
+    }
+    return 0;
+  });
+}
+
+function requireUsable(flags: Flags): void {
+  if (outputOf(flags) === "table") throw new UsageError("-o table cannot be used with a command");
+  if (flags["prev"] === true && outputOf(flags) !== "json") {
+    throw new UsageError("--prev with a command needs -o json, which gives the whole change on stdin");
+  }
+}
+
+function sinceIn(flags: Flags): string | number | undefined {
+  const since = flags["since"];
+  return typeof since === "string" || typeof since === "number" ? since : undefined;
+}
+
+/** Runs the command for one change after the other; the watch waits meanwhile, and loses nothing. */
+class ChangeRunner {
+  readonly #command: readonly string[];
+  readonly #flags: Flags;
+  readonly #foreground: Foreground;
+  /** Where the watch stood before the change at hand. */
+  #doneId: string | undefined;
+
+  constructor(command: readonly string[], flags: Flags, foreground: Foreground) {
+    this.#command = command;
+    this.#flags = flags;
+    this.#foreground = foreground;
+    this.#doneId = sinceIn(flags)?.toString();
+  }
+
+  /** Undefined to go on, or the exit code with which to end. */
+  async run(change: Change): Promise<number | undefined> {
+    const { interrupted } = this.#foreground;
+    const onFailure = textFlag(this.#flags, "onFailure") ?? "stop";
+    for (let pauseMs = retryPauseMsMin; ; pauseMs = Math.min(2 * pauseMs, retryPauseMsMax)) {
+      const code = await this.#foreground.start(this.#command, this.#inputOf(change)).ended;
+      if (code === 0 || (onFailure === "continue" && !interrupted.aborted)) {
+        if (code !== 0) complain(change, code, "going on with the next change");
+        this.#doneId = change.id;
+        return interrupted.aborted ? 0 : undefined;
+      }
+      const resume = `--since ${this.#doneId ?? change.revision - 1} begins with this change`;
+      if (onFailure === "retry" && !interrupted.aborted) {
+        complain(change, code, `running it again in ${pauseMs / 1_000} s`);
+        await pause(pauseMs, undefined, { signal: interrupted }).catch(() => undefined);
+        if (!interrupted.aborted) continue;
+      }
+      complain(change, code, resume);
+      return code;
+    }
+  }
+
+  #inputOf(change: Change): { readonly env: Record<string, string>; readonly stdin: Uint8Array } {
+    const { key, kind, revision, id } = change;
+    const value = change.kind === "put" ? change.item.value : new Uint8Array();
+    const json = outputOf(this.#flags) === "json";
+    return {
+      env: {
+        ...clientVariables(this.#flags),
+        BALSA_WATCH_KIND: kind,
+        // Variables hold text without NUL; the base64 is always there.
+        BALSA_WATCH_KEY: isUtf8(key) && !key.includes(0) ? textOf(key) : "",
+        BALSA_WATCH_KEY_BASE64: base64Of(key),
+        BALSA_WATCH_REVISION: String(revision),
+        BALSA_WATCH_ID: id,
+      },
+      stdin: json ? Buffer.from(`${JSON.stringify(changeJson(change))}\n`) : value,
+    };
+  }
+}
+
+function complain({ revision }: Change, code: number, next: string): void {
+  process.stderr.write(
+    `balsa: the command ended with exit code ${code} for the change of revision ${revision}; ${next}\n`,
+  );
+}
