@@ -5,6 +5,7 @@ import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { forms } from "./forms.ts";
 import { type Outcome, runFolder, summaryOf } from "./run-folder.ts";
+import { divergences, sentBeforeWrite } from "./transcript/divergence.ts";
 
 const published = process.env["BALSA_CONFORMANCE"] ?? join("..", "shared", "conformance");
 
@@ -18,6 +19,21 @@ describe("conformance with others' cases", () => {
     expect(outcome.failed, outcome.lines.join("\n")).to.equal(0);
     expect(outcome.passed).to.be.greaterThan(0);
     expect(outcome.skipped * 5).to.be.at.most(outcome.passed + outcome.skipped);
+  });
+
+  it("further transcripts are met, but for the divergences that docs/architecture/raft.md lists", function () {
+    const folder = join(`${published}-more`, "etcd-raft");
+    if (!existsSync(folder)) this.skip();
+    const outcome = runFolder(folder, forms);
+    expect(summaryOf(outcome), outcome.lines.join("\n")).to.equal("8 passed, 0 failed, 5 skipped");
+    const reasons = outcome.lines.filter((line) => line.startsWith("skipped")).map((line) => line.split(": ").at(-1));
+    expect(reasons).to.have.members([
+      sentBeforeWrite,
+      divergences.leaving().message,
+      divergences.leaving().message,
+      divergences.option("max-committed-size-per-ready").message,
+      divergences.option("read-only").message,
+    ]);
   });
 });
 

@@ -37,6 +37,8 @@ interface Parcel {
 interface Work {
   readonly text: string;
   readonly parcels: readonly Parcel[];
+  /** What it writes to the log on disk. */
+  readonly write?: Ready;
 }
 
 export interface Thread {
@@ -99,6 +101,7 @@ export class TranscriptCluster {
   process(thread: Thread, node: TranscriptNode): string[] {
     const work = thread.queues.get(node)?.shift();
     if (work === undefined) return [`no ${thread.name} work to perform`];
+    if (work.write !== undefined) node.store(work.write);
     this.#network.push(...work.parcels);
     return ["Processing:", work.text, "Responses:", ...work.parcels.map(({ text }) => text)];
   }
@@ -144,7 +147,7 @@ export class TranscriptCluster {
     const append = describeStorageAppend(node, ready);
     if (append !== null) {
       const parcels = this.#afterAppend(node, ready);
-      this.#queue(this.appendThread, node, { text: append, parcels });
+      this.#queue(this.appendThread, node, { text: append, parcels, write: ready });
       lines.push(
         withResponses(
           append,

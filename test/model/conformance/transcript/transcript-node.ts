@@ -45,6 +45,7 @@ export class TranscriptNode {
   readonly isAsync: boolean;
   #shownRole: string;
   #shownHardState: HardStateView;
+  #stored: Entry[] = [];
   #entries: Entry[] = [];
   #committed: Entry[] = [];
   #messages: Message[] = [];
@@ -119,9 +120,21 @@ export class TranscriptNode {
       this.#acknowledgeTerm(taken.appends);
       return { ...taken, committed: this.#takeCommitted(Number.POSITIVE_INFINITY) };
     }
+    this.store(taken);
     for (const append of taken.appends) this.acknowledge(append);
     const answers = [...taken.answers, ...this.#install()];
     return { ...taken, answers, committed: this.#takeCommitted(hardState.commitIndex) };
+  }
+
+  /** The log on disk. With asynchronous writes it lags behind the core's log. */
+  get storedLog(): readonly Entry[] {
+    return this.#stored.filter(({ index }) => index > this.state.log.startIndex);
+  }
+
+  /** Writes to the log on disk. An entry replaces all from its index on, and a snapshot replaces the whole log. */
+  store({ entries, snapshot }: Pick<Ready, "entries" | "snapshot">): void {
+    if (snapshot !== null) this.#stored = [];
+    for (const entry of entries) this.#stored = [...this.#stored.filter(({ index }) => index < entry.index), entry];
   }
 
   /** The write is durable. */

@@ -28,6 +28,8 @@ const nodeOptions = new Set([
   "prevote",
   "checkquorum",
   "async-storage-writes",
+  // It matters only once a leader is removed, which is a divergence of its own.
+  "step-down-on-removal",
 ]);
 /** What the transcripts say when a proposal cannot be taken by anybody now. */
 const dropped = "raft proposal dropped";
@@ -191,11 +193,13 @@ export class TranscriptRun {
   }
 
   #showLog(directive: Directive): string[] {
-    const { log } = this.#node(directive).state;
-    if (log.lastIndex === log.startIndex) {
-      return [`log is empty: first index=${log.startIndex + 1}, last index=${log.lastIndex}`];
-    }
-    return sliceLog(log, log.startIndex + 1, log.lastIndex + 1, unbounded).map(describeEntry);
+    const { state, storedLog } = this.#node(directive);
+    const { startIndex, lastIndex } = state.log;
+    // With nothing left to write, the core's own log must match the transcript, too.
+    const isWritten = state.writes.pending.length === 0 && lastIndex > startIndex;
+    const entries = isWritten ? sliceLog(state.log, startIndex + 1, lastIndex + 1, unbounded) : storedLog;
+    if (entries.length === 0) return [`log is empty: first index=${startIndex + 1}, last index=${startIndex}`];
+    return entries.map(describeEntry);
   }
 
   #reportUnreachable(directive: Directive): string[] {
