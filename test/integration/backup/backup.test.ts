@@ -1,8 +1,8 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
-import { after, afterEach, before, describe, it } from "mocha";
+import { after, afterEach, before, beforeEach, describe, it } from "mocha";
 import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
 import { saveBackup } from "../../../src/cluster/backup/save-backup.ts";
 import type { BalsaClient, BalsaNode, Cluster } from "../../../src/cluster/index.ts";
@@ -31,8 +31,6 @@ describe("a cluster that is begun from a backup", function () {
   const nodes: BalsaNode[] = [];
 
   before(async () => {
-    directory = mkdtempSync(join(tmpdir(), "balsa-backup-"));
-    backup = join(directory, "backup");
     old = await startCluster({ nodes: 3 });
     const { client } = old;
     for (let at = 0; at < 40; at++) await client.put(`k/${at % 25}`, `v${at}`);
@@ -43,14 +41,17 @@ describe("a cluster that is begun from a backup", function () {
     await client.delete("k/3");
   });
 
-  afterEach(async () => {
-    await Promise.all(nodes.splice(0).map((node) => node.close()));
+  beforeEach(() => {
+    directory = mkdtempSync(join(tmpdir(), "balsa-backup-"));
+    backup = join(directory, "backup");
   });
 
-  after(async () => {
-    await old.close();
+  afterEach(async () => {
+    await Promise.all(nodes.splice(0).map((node) => node.close()));
     rmSync(directory, { recursive: true, force: true });
   });
+
+  after(() => old.close());
 
   function restore(data: string, withTokens = false): Promise<Restored> {
     const ignore = (): void => undefined;
@@ -156,6 +157,8 @@ describe("a cluster that is begun from a backup", function () {
       await node.close();
     }
     expect(readFileSync(backup).includes(token)).to.equal(false);
+    await client.caches.delete("views");
+    await client.tokens.revoke("ci");
   });
 
   it("can be taken from what is left when a majority is lost for good", async () => {
@@ -188,7 +191,7 @@ describe("a cluster that is begun from a backup", function () {
   });
 
   it("lets other nodes join, and counts right what it was given", async () => {
-    rmSync(join(directory, "n1"), { recursive: true, force: true });
+    await saveBackup(backup, () => old.client.snapshot());
     await restore(join(directory, "n1"));
     const first = await start("n1");
     const second = await start("n2", first.httpUrl);
@@ -211,7 +214,7 @@ describe("a cluster that is begun from a backup", function () {
   }
 
   it("works with the highest numbers that a restore gives, and its backup is rejected while the clock is behind", async () => {
-    for (const id of ["n1", "n2"]) rmSync(join(directory, id), { recursive: true, force: true });
+    await saveBackup(backup, () => old.client.snapshot());
     const { newRevision } = await restoreAt(Date.UTC(2065, 11, 31), join(directory, "n1"));
     const first = await start("n1");
     const { client } = await start("n2", first.httpUrl);
@@ -240,6 +243,7 @@ describe("a cluster that is begun from a backup", function () {
     truncateSync(backup, 200_000);
     expect(await codeOf(restore(data))).to.match(/BackupFormatError: .* is not whole: it ends at byte 200000/);
     expect(readdirSync(directory)).not.to.include("n3");
+    mkdirSync(join(directory, "n2"));
     writeFileSync(join(directory, "n2", "mine"), "");
     expect(await codeOf(restore(join(directory, "n2")))).to.match(/StartError: .* is not empty/);
   });

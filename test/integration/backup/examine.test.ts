@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, truncateSync 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
-import { after, before, describe, it } from "mocha";
+import { afterEach, beforeEach, describe, it } from "mocha";
 import { type BalsaNode, startNode } from "../../../src/cluster/index.ts";
 import { examine } from "../../../src/cluster/offline/examine.ts";
 import { failureOf } from "../../support/until.ts";
@@ -24,7 +24,7 @@ describe("the examination of a data directory", function () {
   let data = "";
   let node: BalsaNode;
 
-  before(async () => {
+  beforeEach(async () => {
     parent = mkdtempSync(join(tmpdir(), "balsa-examine-"));
     data = join(parent, "n1");
     node = await startNode({ id: "n1", data, begin: { kind: "bootstrap" } });
@@ -32,7 +32,7 @@ describe("the examination of a data directory", function () {
     for (let at = 0; at < 20; at++) await node.client.put(`k${at}`, "x");
   });
 
-  after(async () => {
+  afterEach(async () => {
     await node.close();
     rmSync(parent, { recursive: true });
   });
@@ -59,6 +59,7 @@ describe("the examination of a data directory", function () {
   });
 
   it("names what is damaged, by the directory's own name", async () => {
+    await node.close();
     truncateSync(join(data, "watermark"), 0);
     const { findings, advice } = await examine(data);
     const damaged = findings.filter(({ isDamaged }) => isDamaged);

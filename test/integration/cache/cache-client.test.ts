@@ -50,6 +50,7 @@ describe("cache groups by the client", () => {
     expect(await client.cache("store").getText("k")).to.equal("1");
     const ahead = { headers: { "balsa-min-revision": String(client.revision + 1), "balsa-timeout": "50ms" } };
     expect((await fetch(`${node.httpUrl}/_geecache/store/k`, ahead)).status).to.equal(503);
+    await node.client.caches.delete("store");
   });
 
   it("refuse what cannot be asked, before anything is sent", async () => {

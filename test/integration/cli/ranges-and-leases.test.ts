@@ -4,7 +4,7 @@
  */
 
 import { expect } from "chai";
-import { after, before, describe, it } from "mocha";
+import { after, before, beforeEach, describe, it } from "mocha";
 import { type BalsaNode, startNode } from "../../../src/cluster/index.ts";
 import { runCli } from "../../support/cluster/run-cli.ts";
 
@@ -15,6 +15,8 @@ describe("the commands for ranges, transactions and leases", () => {
     node = await startNode();
     await node.ready();
   });
+
+  beforeEach(() => node.client.deleteRange({ prefix: "" }));
 
   after(() => node.close());
 

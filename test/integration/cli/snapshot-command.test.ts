@@ -19,7 +19,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
-import { after, before, describe, it } from "mocha";
+import { after, before, beforeEach, describe, it } from "mocha";
 import { type BalsaNode, startNode } from "../../../src/cluster/index.ts";
 import { BackupEncoder } from "../../../src/storage/backup/encoder.ts";
 import { type CliEnd, runCli } from "../../support/cluster/run-cli.ts";
@@ -35,6 +35,11 @@ describe("the commands for backups and copies", function () {
     directory = mkdtempSync(join(tmpdir(), "balsa-cli-backup-"));
     node = await startNode();
     await node.ready();
+  });
+
+  beforeEach(async () => {
+    for await (const { id } of node.client.leases.list()) await node.client.leases.revoke(id);
+    await node.client.deleteRange({ prefix: "" });
     await node.client.put("a/1", "one");
     await node.client.put(bytes, bytes);
     await node.client.put("a/large", "x".repeat(200_000));
@@ -56,7 +61,7 @@ describe("the commands for backups and copies", function () {
     expect(saved).to.include({ code: 0, stderr: "" });
     const { revision, keys, leases, bytes: size } = JSON.parse(saved.stdout.toString());
     expect({ revision, keys, leases, size }).to.deep.equal({
-      revision: 4,
+      revision: node.client.revision,
       keys: 4,
       leases: 1,
       size: readFileSync(file).length,
@@ -64,7 +69,7 @@ describe("the commands for backups and copies", function () {
     expect(statSync(file).mode & 0o777).to.equal(0o600);
     chmodSync(file, 0o644);
     const inspected = await run("snapshot", "inspect", file);
-    expect(inspected.stdout.toString()).to.match(/^clusterId=\S+ revision=4 .* keys=4 /);
+    expect(inspected.stdout.toString()).to.match(new RegExp(`^clusterId=\\S+ revision=${revision} .* keys=4 `));
     expect(inspected.stderr).to.include(`other users can access the backup ${file} (mode 644)`);
 
     const data = join(directory, "n1");
@@ -138,6 +143,7 @@ describe("the commands for backups and copies", function () {
 
   it("put a backup into a running cluster, under a prefix that has no keys", async () => {
     const file = join(directory, "into");
+    const { revision } = node.client;
     await run("snapshot", "save", file);
     const into = (...args: readonly string[]): Promise<CliEnd> =>
       run("snapshot", "restore", file, "--into", node.httpUrl, ...args);
@@ -146,11 +152,10 @@ describe("the commands for backups and copies", function () {
     expect(refused.stderr).to.match(
       /^balsa: nothing was written: the cluster is not empty, as "\\u0000ÿ\\n"; name a --prefix/,
     );
-    expect((await into("--prefix", "old/")).stdout.toString()).to.equal("keys=4 prefix=old/ revision=4\n");
+    expect((await into("--prefix", "old/")).stdout.toString()).to.equal(`keys=4 prefix=old/ revision=${revision}\n`);
     expect(await node.client.getText("old/a/1")).to.equal("one");
     expect((await node.client.getItem("old/a/short"))?.lease).to.be.a("string");
     expect((await into("--prefix", "old/")).stderr).to.match(/there are keys under "old\/", as "old\//);
-    await node.client.deleteRange({ prefix: "old/" });
   });
 
   it("print keys as lines of JSON and read them again", async () => {
