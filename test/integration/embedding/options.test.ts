@@ -9,6 +9,7 @@ import type { ClusterOptions } from "../../../src/cluster/options/cluster-option
 import type { StartOptions } from "../../../src/cluster/options/options.ts";
 import { openDataDirectory } from "../../../src/storage/directory/data-directory.ts";
 import { failureOf } from "../../support/until.ts";
+import { warningsDuring } from "../../support/warnings.ts";
 
 /** As plain JavaScript passes them, where no compiler looks. */
 type Loose = Readonly<Record<string, unknown>>;
@@ -144,18 +145,13 @@ describe("the options of startNode", () => {
   });
 
   it("are warned of once when unknown and harmless, and the node starts", async () => {
-    const warnings: string[] = [];
-    const onWarning = ({ name, message }: Error): void => void warnings.push(`${name}: ${message}`);
-    process.on("warning", onWarning);
-    try {
+    const warnings = await warningsDuring(async () => {
       for (let times = 0; times < 2; times++) {
         const options: StartOptions & Loose = { tickMS: 50, colour: "blue", http: undefined as unknown as string };
         await using node = await startNode(options);
         expect(node.httpUrl).to.match(/^http:/);
       }
-    } finally {
-      process.off("warning", onWarning);
-    }
+    });
     expect(warnings).to.have.length(2);
     expect(warnings[0]).to.equal("BalsaWarning: startNode does not take tickMS. Did you mean tickMs?");
     expect(warnings[1]).to.match(/^BalsaWarning: startNode does not take colour\. It takes id, http, /);

@@ -16,7 +16,6 @@ describe("simulated clusters", function () {
 
   it("keep every invariant, whatever goes wrong, and come right afterwards", async () => {
     const firstSeed = Date.now() % 2 ** 31;
-    process.stdout.write(`      first seed ${firstSeed}\n`);
     const { failure, coverage, seeds } = await runCampaign({
       firstSeed,
       seeds: freshSeeds,
@@ -26,7 +25,7 @@ describe("simulated clusters", function () {
     });
     expect(failure, `npm run sim -- --seed ${failure?.seed ?? 0}`).to.equal(null);
     expect(seeds, "seeds run").to.equal(freshSeeds);
-    expect(coverage.missing()).to.have.lengthOf.below(3);
+    expect(coverage.missing(), `npm run sim -- --first ${firstSeed} --seeds ${freshSeeds}`).to.have.lengthOf.below(3);
   });
 
   it("do the same twice, to the last event", async () => {

@@ -5,10 +5,11 @@
  */
 
 import { expect } from "chai";
-import { after, afterEach, before, describe, it } from "mocha";
+import { after, before, describe, it } from "mocha";
 import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
 import { BalsaClient } from "../../../src/client/balsa-client.ts";
 import { answerJson, type FakeNode, startFakeNode } from "../../support/client/fake-node.ts";
+import { warningsDuring } from "../../support/warnings.ts";
 
 /** As plain JavaScript sees it: every method takes anything. */
 type Untyped = Readonly<Record<string, (...args: readonly unknown[]) => unknown>>;
@@ -101,7 +102,6 @@ const mistakes: readonly Mistake[] = [
   ["deleteRange", [{}], /names no keys/],
   ["deleteRange", [{ prefix: "a", limit: 3 }], /has the field limit/],
   ["deleteRange", [{ prefix: "a" }, { limit: 3 }], /all keys of the range are deleted/],
-  ["txn", [{ compare: [], success: [{ put: { key: "a", value: "1" } }] }], /does not take compare; it has if, then/],
   ["txn", [{ iff: [], then: [] }], /does not take iff/],
   ["txn", [{ then: { put: { key: "a", value: "1" } } }], /then is \{ put: \{…\} \}, and has to be an array/],
   ["txn", [{ then: [{ set: { key: "a", value: "1" } }] }], /^txn: then\[0\] takes exactly one of put, get/],
@@ -133,6 +133,20 @@ describe("a call with a mistake", () => {
       expect(node.asked.length).to.equal(asked);
     });
   }
+
+  it("is rejected before anything is sent, with a warning for each field of an etcd transaction", async () => {
+    const asked = node.asked.length;
+    const warnings = await warningsDuring(async () => {
+      const error = await outcomeOf(plain["txn"]?.({ compare: [], success: [{ put: { key: "a", value: "1" } }] }));
+      expect(error).to.be.instanceOf(BalsaError).and.include({ code: "BAD_REQUEST", outcome: "not-applied" });
+      expect((error as BalsaError).message).to.match(/does not take compare; it has if, then/);
+    });
+    expect(warnings.map((warning) => warning.split(";")[0])).to.deep.equal([
+      "BalsaWarning: the transaction does not take compare",
+      "BalsaWarning: the transaction does not take success",
+    ]);
+    expect(node.asked.length).to.equal(asked);
+  });
 
   it("is a RangeError for a time that cannot be used, and names its call too", async () => {
     const refused = await outcomeOf(plain["put"]?.("visits", "5", { timeoutMs: "5s" }));
@@ -175,23 +189,16 @@ describe("a call with a mistake", () => {
 });
 
 describe("a call that is only odd", () => {
-  const warnings: string[] = [];
-  const note = (warning: Error): void => void warnings.push(warning.message);
-
-  afterEach(() => {
-    process.off("warning", note);
-  });
-
   it("is served, and warned of once with the nearest name", async () => {
-    process.on("warning", note);
-    for (let time = 0; time < 2; time++) {
-      await plain["put"]?.("k", "v", { timeout: 2_000, comment: "mine" });
-      await outcomeOf(plain["list"]?.({}));
-    }
-    await new Promise(setImmediate);
+    const warnings = await warningsDuring(async () => {
+      for (let time = 0; time < 2; time++) {
+        await plain["put"]?.("k", "v", { timeout: 2_000, comment: "mine" });
+        await outcomeOf(plain["list"]?.({}));
+      }
+    });
     expect(warnings).to.have.length(3);
-    expect(warnings[0]).to.equal("put does not take timeout; did you mean timeoutMs?");
-    expect(warnings[1]).to.match(/^put does not take comment; it takes signal, /);
+    expect(warnings[0]).to.equal("BalsaWarning: put does not take timeout; did you mean timeoutMs?");
+    expect(warnings[1]).to.match(/^BalsaWarning: put does not take comment; it takes signal, /);
     expect(warnings[2]).to.contain("reads the whole store");
   });
 
@@ -210,8 +217,11 @@ describe("a call that is only odd", () => {
 
   it("reads each key of a list that is mapped with it", async () => {
     // As by keys.map(client.get, client), which gives each call an index for its options.
-    const found = await Promise.all(["a", "b", "c"].map((key, at) => plain["get"]?.(key, at)));
-    for (const one of found) expect(one).to.include({ revision: 4 });
+    const warnings = await warningsDuring(async () => {
+      const found = await Promise.all(["a", "b", "c"].map((key, at) => plain["get"]?.(key, at)));
+      for (const one of found) expect(one).to.include({ revision: 4 });
+    });
+    expect(warnings).to.deep.equal(["BalsaWarning: the options of get are a number, and have to be an object"]);
   });
 
   it("takes a time to live as text wherever it takes one", async () => {

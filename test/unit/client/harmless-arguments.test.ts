@@ -8,6 +8,7 @@ import { afterEach, describe, it } from "mocha";
 import { BalsaClient, type Change, type KeyRange, textOf, type Watch } from "../../../src/client/index.ts";
 import { answerJson, type FakeNode, startFakeNode } from "../../support/client/fake-node.ts";
 import { FakeStore } from "../../support/client/fake-store.ts";
+import { warningsDuring } from "../../support/warnings.ts";
 
 describe("harmless arguments", () => {
   let node: FakeNode;
@@ -66,14 +67,11 @@ describe("harmless arguments", () => {
 
 describe("textOf(undefined)", () => {
   it("is empty, and warns once", async () => {
-    const warnings: string[] = [];
-    const note = ({ message }: Error): void => void warnings.push(message);
-    process.on("warning", note);
-    const texts = [textOf(undefined as never), textOf(undefined as never)];
-    await new Promise(setImmediate);
-    process.off("warning", note);
-    expect(texts).to.deep.equal(["", ""]);
-    expect(warnings.filter((text) => text.startsWith("textOf(undefined)"))).to.have.length(1);
+    const warnings = await warningsDuring(() => {
+      expect([textOf(undefined as never), textOf(undefined as never)]).to.deep.equal(["", ""]);
+    });
+    expect(warnings).to.have.length(1);
+    expect(warnings[0]).to.match(/^BalsaWarning: textOf\(undefined\)/);
   });
 });
 

@@ -1,0 +1,37 @@
+/**
+ * @module
+ * Mocha's root hooks (.mocharc.json). In a parallel run they surround each file, otherwise the whole run.
+ */
+
+import { inspect } from "node:util";
+import type { Context, RootHookObject, Suite } from "mocha";
+import { recordWarnings, takeUnexpectedWarnings } from "./warnings.ts";
+
+let currentTest = "";
+
+recordWarnings(() => currentTest);
+
+export const mochaHooks: RootHookObject = {
+  beforeAll(this: Context): void {
+    // Mocha ignores these, and removes all listeners after each file of a parallel run.
+    process.on("unhandledRejection", (reason) => process.emitWarning(inspect(reason), "UnhandledRejection"));
+    const root = this.runnable().parent;
+    if (process.env["TEST_ORDER"] === "reverse" && root !== undefined) reverse(root);
+  },
+
+  beforeEach(this: Context): void {
+    currentTest = this.currentTest?.fullTitle() ?? "";
+  },
+
+  // Not after each test: if that hook fails, mocha drops the remaining tests.
+  async afterAll(): Promise<void> {
+    const warnings = await takeUnexpectedWarnings();
+    if (warnings.length > 0) throw new Error(`unexpected process warnings:\n${warnings.join("\n")}`);
+  },
+};
+
+function reverse(suite: Suite): void {
+  suite.tests.reverse();
+  suite.suites.reverse();
+  for (const child of suite.suites) reverse(child);
+}
