@@ -7,9 +7,8 @@ import { cpSync, existsSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { freePorts } from "../stage/ports.ts";
 import { pause } from "../stage/stage.ts";
-import type { Damage, Inflicted } from "./damages.ts";
 import type { KeptNode } from "./kept-node.ts";
-import type { Scene } from "./scene.ts";
+import type { Damage, Inflicted, Scene } from "./scene.ts";
 
 /** In which others write more. */
 const olderByMs = 1_000;

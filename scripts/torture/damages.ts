@@ -3,33 +3,10 @@
  * Everything that is done to nodes' directories and disks: the one table behind `npm run torture` and `prove -- heal`.
  */
 
-import type { Ability } from "./abilities.ts";
 import * as copies from "./copy-damages.ts";
 import * as disks from "./disk-damages.ts";
 import { type FileHarm, fileHarmNames, harmFile, removeFolders, takeBack } from "./file-damages.ts";
-import type { KeptNode } from "./kept-node.ts";
-import type { Scene } from "./scene.ts";
-
-/** What was done, when every node runs again, or is being started. */
-export interface Inflicted {
-  /** In words: which file, which moment. */
-  readonly what: string;
-  readonly hit: readonly KeptNode[];
-  /** What a person does when the node says that it cannot help itself; default: replace the member. */
-  readonly repair?: () => void;
-  /** What a node that goes on running says when a person is to do that. */
-  readonly calledBy?: RegExp;
-}
-
-export interface Damage {
-  /** Its row in the report. */
-  readonly name: string;
-  readonly target: "nothing" | "files" | "directory" | "disk" | "machine" | "healing";
-  readonly needs: readonly Ability[];
-  /** Nobody who runs knows that anything is missing: what is lost is counted apart. */
-  readonly isUnnoticeable?: true;
-  readonly inflict: (scene: Scene) => Promise<Inflicted>;
-}
+import type { Damage, Scene } from "./scene.ts";
 
 export const damages: readonly Damage[] = [
   // Shows what a mere restart takes, and that it is not taken for a damage.

@@ -6,10 +6,9 @@
 import { execFileSync } from "node:child_process";
 import { readdirSync } from "node:fs";
 import { pause } from "../stage/stage.ts";
-import type { Damage, Inflicted } from "./damages.ts";
 import type { Faults } from "./disk-faults.ts";
 import type { KeptNode } from "./kept-node.ts";
-import type { Scene } from "./scene.ts";
+import type { Damage, Inflicted, Scene } from "./scene.ts";
 
 const lastsMs = 5_000;
 

@@ -12,8 +12,9 @@ import { narrated } from "../stage/narrator.ts";
 import { Stage } from "../stage/stage.ts";
 import { probe } from "./abilities.ts";
 import { cutWithoutSyncs } from "./control.ts";
-import { type Damage, damages } from "./damages.ts";
+import { damages } from "./damages.ts";
 import { type Findings, faultOf, isSound, renderFindings } from "./report.ts";
+import type { Damage } from "./scene.ts";
 import { type Outcome, Torture } from "./torture.ts";
 
 const usage = `npm run torture [-- --minutes M --seed S --nodes 3|5 --only TEXT]

@@ -1,10 +1,11 @@
 /**
  * @module
- * What a damage is done to: nodes under load, one of which it hits first.
+ * A damage, and the scene that it is inflicted on: nodes under load, one of which it hits first.
  */
 
 import type { Random, Turns } from "../stage/random.ts";
 import { leaderOf, pause, type Stage, until } from "../stage/stage.ts";
+import type { Ability } from "./abilities.ts";
 import type { KeptNode } from "./kept-node.ts";
 
 const votesMsMax = 90_000;
@@ -47,4 +48,25 @@ export class Scene {
     const votes = await until(votesMsMax, async () => ((await node.votes(others)) ? true : undefined));
     if (votes === undefined) throw new Error(`${node.id} has no vote after ${votesMsMax / 1_000} s`);
   }
+}
+
+/** What was done, when every node runs again, or is being started. */
+export interface Inflicted {
+  /** In words: which file, which moment. */
+  readonly what: string;
+  readonly hit: readonly KeptNode[];
+  /** What a person does when the node says that it cannot help itself; default: replace the member. */
+  readonly repair?: () => void;
+  /** What a node that goes on running says when a person is to do that. */
+  readonly calledBy?: RegExp;
+}
+
+export interface Damage {
+  /** Its row in the report. */
+  readonly name: string;
+  readonly target: "nothing" | "files" | "directory" | "disk" | "machine" | "healing";
+  readonly needs: readonly Ability[];
+  /** Nobody who runs knows that anything is missing: what is lost is counted apart. */
+  readonly isUnnoticeable?: true;
+  readonly inflict: (scene: Scene) => Promise<Inflicted>;
 }

@@ -11,10 +11,9 @@ import { Random, Turns } from "../stage/random.ts";
 import { pause, type Stage, type StagedNode, until } from "../stage/stage.ts";
 import type { Abilities } from "./abilities.ts";
 import { removeAll } from "./copy-damages.ts";
-import type { Damage, Inflicted } from "./damages.ts";
 import type { KeptNode } from "./kept-node.ts";
 import { placeNodes } from "./placed-nodes.ts";
-import { Scene } from "./scene.ts";
+import { type Damage, type Inflicted, Scene } from "./scene.ts";
 
 /** More than a leader keeps below a snapshot for followers that lag. */
 const entriesFirst = 12_000;

@@ -3,11 +3,14 @@
  * The client for Node.js, over node:http.
  */
 
-import { type ClientOptions, StoreClient } from "./store-client.ts";
+import type { ClientOptions } from "./check/client-options.ts";
+import { StoreClient } from "./store-client.ts";
 import { NodeTransport } from "./transport/node-transport.ts";
 import type { Transport } from "./transport/transport.ts";
 
-export type { ClientOptions, DeleteResult, KeyValue, PutResult, TransactionOptions } from "./store-client.ts";
+export type { TransactionOptions } from "./check/call-options.ts";
+export type { ClientOptions } from "./check/client-options.ts";
+export type { DeleteResult, KeyValue, PutResult } from "./store-client.ts";
 
 export class BalsaClient extends StoreClient {
   /** Throws a RangeError for a list or an URL or a time that cannot be used. Programs leave `transport` out. */

@@ -4,7 +4,8 @@
  * are those of `index.ts`.
  */
 
-import { type ClientOptions, StoreClient } from "./store-client.ts";
+import type { ClientOptions } from "./check/client-options.ts";
+import { StoreClient } from "./store-client.ts";
 import { OptionError } from "./support/option-error.ts";
 import { FetchTransport } from "./transport/fetch-transport.ts";
 

@@ -14,10 +14,10 @@ export type {
   TypedValue,
 } from "./api/caches.ts";
 export type { Change } from "./api/change.ts";
-export type { HeldLease, HoldOptions } from "./api/held-lease.ts";
+export type { GrantedLease, HeldLease, HoldOptions } from "./api/held-lease.ts";
 export type { Item, KeyHead } from "./api/item.ts";
-export type { GrantedLease, Lease, Leases } from "./api/leases.ts";
-export type { ListOptions, Page, PageOptions } from "./api/listing.ts";
+export type { Lease, Leases } from "./api/leases.ts";
+export type { Page } from "./api/listing.ts";
 export type { ListedMember, Member, MemberAddresses, MemberRole, Members, NewMember } from "./api/members.ts";
 export type { Condition, DeleteOptions, PutOptions } from "./api/put.ts";
 export type { Snapshot, SnapshotOptions } from "./api/snapshot.ts";
@@ -32,7 +32,7 @@ export type {
   Transaction,
   TransactionResult,
 } from "./api/transaction.ts";
-export type { Watch, Watched, WatchOptions } from "./api/watch.ts";
+export type { Watch, Watched } from "./api/watch.ts";
 export {
   BalsaClient,
   type ClientOptions,
@@ -43,8 +43,8 @@ export {
 } from "./balsa-client.ts";
 export type { CallOptions, WriteOptions } from "./call/call.ts";
 export type { KeyRange, Order, ReadLevel, ReadOptions } from "./call/range.ts";
-export type { ElectionOptions, Leader, Leadership } from "./recipes/election.ts";
+export type { ElectionOptions, ListOptions, PageOptions, QueueOptions, WatchOptions } from "./check/call-options.ts";
+export type { Leader, Leadership } from "./recipes/election.ts";
 export type { Lock } from "./recipes/lock.ts";
-export type { QueueOptions } from "./recipes/wait-queue.ts";
 export { type KeyLike, textOf } from "./support/bytes.ts";
 export type { TlsOptions } from "./support/tls-options.ts";

@@ -4,14 +4,11 @@
  * is safe.
  */
 
-// Programs for browsers often do not name this library themselves, and the types would not compile.
-/// <reference lib="esnext.disposable" preserve="true" />
-
 import { CachedValues, Caches } from "./api/caches.ts";
 import type { Change } from "./api/change.ts";
 import { type Item, itemOf, type KeyHead, numberIn } from "./api/item.ts";
 import { Leases } from "./api/leases.ts";
-import { Listings, type ListOptions, type Page, type PageOptions } from "./api/listing.ts";
+import { Listings, type Page } from "./api/listing.ts";
 import { type AskCluster, Members } from "./api/members.ts";
 import { type DeleteOptions, deleteHeaders, type PutOptions, putCall } from "./api/put.ts";
 import { openSnapshot, type Snapshot, type SnapshotOptions } from "./api/snapshot.ts";
@@ -23,7 +20,7 @@ import {
   transactionResultOf,
   transactionToWire,
 } from "./api/transaction.ts";
-import { type Watch, type Watched, type WatchOptions, watch } from "./api/watch.ts";
+import { type Watch, type Watched, watch } from "./api/watch.ts";
 import { type CallOptions, once, read, type WriteOptions } from "./call/call.ts";
 import { Caller } from "./call/caller.ts";
 import { ClusterLink, expectStatus, jsonAt, jsonBody, storeRevisionOf } from "./call/cluster-link.ts";
@@ -40,48 +37,25 @@ import {
   checkTransactionOptions,
   checkTransactionReading,
   checkWriteOptions,
+  type ElectionOptions,
+  type ListOptions,
+  type PageOptions,
+  type QueueOptions,
+  type TransactionOptions,
+  type WatchOptions,
 } from "./check/call-options.ts";
-import { checkClientOptions } from "./check/client-options.ts";
+import { type ClientOptions, checkClientOptions } from "./check/client-options.ts";
 import { checkPairs } from "./check/pairs.ts";
 import { checkRange } from "./check/range.ts";
 import { checkTransaction } from "./check/transaction.ts";
 import { checkBytes, checkKey, checkName, checkRevision } from "./check/value.ts";
-import { type ElectionOptions, elect, type Leader, type Leadership, leaderOf } from "./recipes/election.ts";
+import { elect, type Leader, type Leadership, leaderOf } from "./recipes/election.ts";
 import { type Lock, lock } from "./recipes/lock.ts";
-import type { QueueOptions } from "./recipes/wait-queue.ts";
 import { bytesOf, type KeyLike, keyPath, textOf } from "./support/bytes.ts";
 import { about, shown } from "./support/refusal.ts";
-import type { TlsOptions } from "./support/tls-options.ts";
 import { Endpoints } from "./transport/endpoints.ts";
 import type { Answer } from "./transport/exchange.ts";
 import type { Transport } from "./transport/transport.ts";
-
-export interface ClientOptions {
-  /**
-   * URLs of nodes, as `http://127.0.0.1:8091`; without a scheme, `http://` is meant. With `tls`, and with a
-   * `token` for other machines, it is `https://`. A path is a prefix for all requests, as behind a proxy.
-   * `user:password@` is sent as Basic authentication.
-   */
-  readonly endpoints: readonly string[];
-  /** How nodes with `https://` are known, and this client to them. Node.js only: elsewhere the platform decides. */
-  readonly tls?: TlsOptions | undefined;
-  /** Says who this client is, where nodes want to know (`balsa token create`). Sent to the endpoints and nowhere else. */
-  readonly token?: string | undefined;
-  /** Of a whole call, over however many nodes: 1 to 60 000. Default 5 000. */
-  readonly timeoutMs?: number;
-  /**
-   * Reads never go back in time: each is answered no older than what this client has seen, by whatever node and at
-   * whatever level. Starts over when another cluster takes the endpoints. Default false.
-   */
-  readonly session?: boolean;
-  /**
-   * Every write gets a name of its own, so that it is sent again when nobody knows what became of it. Default true. The
-   * name is an idempotency key at first, and a number in a session once the cluster has opened one for this client.
-   */
-  readonly repeatWrites?: boolean;
-  /** How often a call goes through all endpoints within its time. No bound by default. */
-  readonly roundsMax?: number;
-}
 
 export interface KeyValue {
   readonly value: Uint8Array;
@@ -102,8 +76,6 @@ export interface DeleteResult {
   readonly deleted: number;
   readonly revision: number;
 }
-
-export type TransactionOptions = WriteOptions & Pick<ReadOptions, "level" | "maxAgeMs" | "minRevision">;
 
 /**
  * Every call throws a BalsaError, the reason of its AbortSignal, or a RangeError for an option that cannot be used.

@@ -5,8 +5,9 @@
  * What a command is on disk and wire is said in src/storage/format/command.ts.
  */
 
+import type { KeyRange } from "./rows/keys.ts";
 import type { SettingChange } from "./setting.ts";
-import type { KeyRange, Transaction } from "./transaction.ts";
+import type { Transaction } from "./transaction.ts";
 
 /** What must hold of the key for the command to change anything. */
 export type Condition =

@@ -8,14 +8,12 @@
  */
 
 import type { Operation } from "./command.ts";
-import { compareBytes } from "./rows/keys.ts";
+import { compareBytes, type KeyRange, successorOf } from "./rows/keys.ts";
 import {
   type Compare,
   isEmptyRange,
   isInRange,
-  type KeyRange,
   rangeOfPrefix,
-  successorOf,
   type Transaction,
   type TransactionOperation,
 } from "./transaction.ts";

@@ -4,7 +4,7 @@
  */
 
 import { isBytes } from "./rows/bytes.ts";
-import type { KeyItem } from "./state-view.ts";
+import type { KeyItem } from "./rows/record.ts";
 
 /** Of one operation of a transaction, in the same place. */
 export type TransactionResult =

@@ -6,21 +6,19 @@
 
 import type { MachineLimits } from "./limits.ts";
 import type { Result } from "./result.ts";
-import { compareBytes, keyName, settingKey, settingNamesKey } from "./rows/keys.ts";
+import {
+  compareBytes,
+  keyName,
+  type SettingId,
+  type SettingSpace,
+  settingKey,
+  settingNamesKey,
+  settingSpaces,
+} from "./rows/keys.ts";
 import type { Crc32 } from "./rows/record.ts";
 import type { Row, RowReader } from "./rows/row.ts";
 import { decodeNames, decodeSetting, encodeNames, encodeSetting, type SettingNames } from "./rows/setting-row.ts";
 import type { StagedRows } from "./rows/staged-rows.ts";
-
-/** What the documents are of. Each kind has bounds of its own, so that none takes another's room. */
-export const settingSpaces = ["tokens", "caches"] as const;
-export type SettingSpace = (typeof settingSpaces)[number];
-
-export interface SettingId {
-  readonly space: SettingSpace;
-  /** 1 to `settingNameBytesMax` bytes. */
-  readonly name: Uint8Array;
-}
 
 /** Puts, changes or deletes one. */
 export interface SettingChange extends SettingId {

@@ -5,35 +5,16 @@
  */
 
 import type { Result } from "./result.ts";
-import type { ChangePosition } from "./rows/keys.ts";
+import type { ChangePosition, KeyRange } from "./rows/keys.ts";
+import type { KeyItem, KeyRecord } from "./rows/record.ts";
+import type { Order } from "./rows/row.ts";
 import type { Setting } from "./setting.ts";
-import type { KeyRange, Order, Transaction } from "./transaction.ts";
-
-export interface KeyRecord {
-  readonly value: Uint8Array;
-  readonly createRevision: number;
-  readonly modRevision: number;
-  /** Puts since the key was created, from 1. */
-  readonly version: number;
-  /** 0: none. */
-  readonly leaseId: number;
-}
+import type { Transaction } from "./transaction.ts";
 
 export interface KeyRead {
   /** The store revision that `record` belongs to, exactly. */
   readonly revision: number;
   readonly record: KeyRecord | undefined;
-}
-
-/** A key and its record as a listing has it. */
-export interface KeyItem {
-  readonly key: Uint8Array;
-  /** Null when values were not asked for. */
-  readonly value: Uint8Array | null;
-  readonly createRevision: number;
-  readonly modRevision: number;
-  readonly version: number;
-  readonly leaseId: number;
 }
 
 /** Read-only. Every function throws a StorageError when a row does not verify: it is never answered. */

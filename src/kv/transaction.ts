@@ -3,15 +3,8 @@
  * Transactions: compares, and what is done when they all hold or when one does not.
  */
 
-import { compareBytes } from "./rows/keys.ts";
-
-/** Keys in [from, to), in order of bytes. An empty `from` is below every key, `to` null above every key. */
-export interface KeyRange {
-  readonly from: Uint8Array;
-  readonly to: Uint8Array | null;
-}
-
-export type Order = "asc" | "desc";
+import { compareBytes, type KeyRange, successorOf } from "./rows/keys.ts";
+import type { Order } from "./rows/row.ts";
 
 export const compareOperators = ["=", "!=", "<", ">"] as const;
 export type CompareOperator = (typeof compareOperators)[number];
@@ -146,13 +139,6 @@ export function isEmptyRange({ from, to }: KeyRange): boolean {
 
 export function isInRange(key: Uint8Array, { from, to }: KeyRange): boolean {
   return compareBytes(key, from) >= 0 && isBelow(key, to);
-}
-
-/** The least key above `key`. */
-export function successorOf(key: Uint8Array): Uint8Array {
-  const successor = new Uint8Array(key.length + 1);
-  successor.set(key);
-  return successor;
 }
 
 /** All keys that begin with `prefix`. */

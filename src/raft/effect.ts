@@ -4,7 +4,7 @@
  */
 
 import type { Message, ProposalRefusal } from "./message.ts";
-import type { WitnessRecord } from "./rollback/witness.ts";
+import type { WitnessRecord } from "./rollback/record.ts";
 import type {
   Configuration,
   Entry,

@@ -6,8 +6,7 @@
  * `prevLogIndex`, so that one to a follower that is still being probed costs nothing.
  */
 
-import type { History } from "./rollback/history.ts";
-import type { Reach, Start } from "./rollback/witness.ts";
+import type { History, Reach, Start } from "./rollback/record.ts";
 import type { ConfigurationChange, Entry, EntryId, LogIndex, NodeId, SnapshotMetadata, Term } from "./types.ts";
 
 interface Envelope {

@@ -3,7 +3,7 @@
  * What a core is made from: its bounds, and what its disk held.
  */
 
-import type { WitnessRecord } from "./rollback/witness.ts";
+import type { WitnessRecord } from "./rollback/record.ts";
 import type { Configuration, HardState, LogIndex, NodeId, SnapshotMetadata, TermRun } from "./types.ts";
 
 export interface RaftOptions {

@@ -3,22 +3,15 @@
  * All that a core knows: plain data, changed in place by `step` and `collect` and by nobody else.
  */
 
-import { assert } from "./assert.ts";
 import type { ReadEntries, ReadGrant, Remember } from "./effect.ts";
-import { createLog, type RaftLog } from "./log/log.ts";
+import type { RaftLog } from "./log/log.ts";
 import type { Room } from "./log/room.ts";
-import { lastTermOf, termAt } from "./log/term-runs.ts";
 import type { Message, ProposalRefusal } from "./message.ts";
-import type { RaftBoot, RaftOptions } from "./options.ts";
-import { createRandom, drawBelow, drawElectionTimeout, type RandomState } from "./random.ts";
-import { createLease, type Lease } from "./reads/lease.ts";
-import { type Acknowledged, noneAcknowledged } from "./replication/acknowledge.ts";
-import { type AppendPace, noPace } from "./replication/commit-notice.ts";
+import type { RaftOptions } from "./options.ts";
+import type { RandomState } from "./random.ts";
 import type { Progress } from "./replication/progress.ts";
-import type { Throttle } from "./replication/throttle.ts";
-import type { CommittedTerm } from "./rollback/history.ts";
-import { createWitness, firstInquiry, type Inquiry } from "./rollback/inquiry-state.ts";
-import type { Start, Witnessed } from "./rollback/witness.ts";
+import type { Inquiry } from "./rollback/inquiry-state.ts";
+import type { CommittedTerm, Start, Witnessed } from "./rollback/record.ts";
 import type {
   ClusterTime,
   Configuration,
@@ -140,6 +133,48 @@ export interface BootScan {
   awaitedFrom: LogIndex;
 }
 
+/** How far this log equals that of the term's leader, and how much of that the leader was told. */
+export interface Acknowledged {
+  matchIndex: LogIndex;
+  toldIndex: LogIndex;
+  /** The commit index in the leader's first append; null before it. */
+  firstLeaderCommit: LogIndex | null;
+  /** The leader has committed an entry of its own term without this node. */
+  isBypassed: boolean;
+}
+
+/** A leader's appends, by which it tells whether the next are near. */
+export interface AppendPace {
+  /** Turns of this tick that brought entries. */
+  turns: number;
+  turnsOfLastTick: number;
+}
+
+/** The current window. Positions are offsets in the log, in bytes (`bytesUpTo`). */
+export interface Throttle {
+  ticks: number;
+  /** The position of the commit index when the window started. */
+  readonly commitPosition: number;
+  /** The position of each lagging voter's match index when the window started. */
+  readonly matchPositions: ReadonlyMap<NodeId, number>;
+  /** Null in a window that only measures. */
+  readonly limit: CommitLimit | null;
+}
+
+/** A token bucket. */
+export interface CommitLimit {
+  /** Ticks since the limit started. */
+  ticks: number;
+  /** The rate at the start of the limit. */
+  readonly bytesPerTickMin: number;
+  /** Follows the rate of the voter, so that writers benefit when the machine gets faster. */
+  bytesPerTick: number;
+  /** Commits wait while this is not positive. */
+  creditBytes: number;
+  /** The position up to which commits are paid for. */
+  chargedPosition: number;
+}
+
 /** How long a leader's own disk or state machine has stood still. */
 export interface Stall {
   persistedIndex: LogIndex;
@@ -150,6 +185,22 @@ export interface Stall {
   isApplying: boolean;
   stalledTicks: number;
   transferTried: boolean;
+}
+
+interface LeaseRound {
+  readonly round: number;
+  readonly sentAtMs: number;
+}
+
+export interface Lease {
+  /** As of the last `clock`; null before the first. */
+  nowMs: number | null;
+  /** This node elects nobody before; infinite until a clock says when that is. */
+  boundUntilMs: number;
+  /** A leader's rounds of heartbeats that may still carry a lease, ascending. */
+  rounds: LeaseRound[];
+  /** A voter was told to campaign in this term, and the others will not refuse it: no lease until the next. */
+  isGivenAway: boolean;
 }
 
 /** Gathered by steps, given by the next collect. */
@@ -268,81 +319,6 @@ export interface RaftState {
 
 /** Wire ids come in series of so many: two processes of a node count in different ones, whatever each has used. */
 export const wireIdsOfSeries: number = 2 ** 20;
-
-/**
- * A follower that knows of no leader. `options.seed` must differ from that of the node's earlier processes:
- * it also begins the numbers by which answers to those are told apart.
- */
-export function createRaft(options: RaftOptions, boot: RaftBoot): RaftState {
-  const { currentTerm, votedFor } = boot.hardState;
-  const random = createRandom(options.seed);
-  const nextWireId = drawBelow(random, 2 ** 32) * wireIdsOfSeries + drawBelow(random, wireIdsOfSeries);
-  const log = createLog(boot);
-  assert(lastTermOf(log) <= currentTerm, "a term is durable before its entries are");
-  // Whoever has no members yet has the founder's entry first, which is committed by itself (see bootstrap).
-  const foundedOnly = boot.configuration.voters.length === 0 && log.startIndex === 0 && log.lastIndex > 0;
-  if (foundedOnly) log.commitIndex = Math.max(log.commitIndex, 1);
-  const change = boot.witness?.committedChange ?? null;
-  if (change !== null && termAt(log, change.index) === change.term)
-    log.commitIndex = Math.max(log.commitIndex, change.index);
-  return {
-    id: options.id,
-    options,
-    random,
-    currentTerm,
-    votedFor,
-    role: "follower",
-    leaderId: null,
-    configuration: boot.configuration,
-    configurationChanged: false,
-    wasMember: boot.configuration.members[options.id] !== undefined,
-    removalNoticeIndex: 0,
-    log,
-    snapshot: boot.snapshot,
-    room: "ample",
-    declinedTerm: 0,
-    acknowledged: noneAcknowledged(),
-    installing: null,
-    electionElapsedTicks: 0,
-    randomizedTimeoutTicks: drawElectionTimeout(random, options.electionTimeoutTicks),
-    heartbeatElapsedTicks: 0,
-    earlyTimeoutsLeft: 0,
-    votes: new Map(),
-    bootScan:
-      log.appliedIndex < log.lastIndex
-        ? { nextIndex: log.appliedIndex + 1, lastIndex: log.lastIndex, found: [], committed: 0, awaitedFrom: 0 }
-        : null,
-    progress: [],
-    transferee: null,
-    pendingConfigurationIndex: 0,
-    leavingIndex: 0,
-    farewellIndex: 0,
-    uncommittedBytes: 0,
-    electedAt: 0,
-    ticksSinceElected: 0,
-    pace: noPace(),
-    stall: noStall(),
-    throttle: null,
-    lease: createLease(options, currentTerm),
-    // A directory that holds nothing knows nobody to ask.
-    inquiry: boot.witness === undefined || currentTerm === 0 ? null : firstInquiry(options.id, boot),
-    ...createWitness(boot.witness),
-    writes: {
-      lastWriteId: 0,
-      persistedWriteId: 0,
-      termWriteId: 0,
-      emittedHardState: boot.hardState,
-      durableTerm: currentTerm,
-      pending: [],
-      held: [],
-    },
-    applying: { chunks: [], bytes: 0, changes: [], awaitedFrom: 0, read: [] },
-    reads: { local: [], confirming: [], round: 0, roundAtTick: 0, grantedIndex: 0, nextWireId },
-    forwarded: [],
-    takenForwards: { term: 0, lastIds: new Map() },
-    outbox: createOutbox(),
-  };
-}
 
 export function createOutbox(): Outbox {
   return {

@@ -10,8 +10,9 @@ import type { Append, Effects, ReadEntries, ReadGrant, Remember } from "../../sr
 import type { Input } from "../../src/raft/input.ts";
 import { changed } from "../../src/raft/members/configuration.ts";
 import type { RaftOptions } from "../../src/raft/options.ts";
-import type { WitnessRecord } from "../../src/raft/rollback/witness.ts";
-import { createRaft, type RaftState } from "../../src/raft/state.ts";
+import type { WitnessRecord } from "../../src/raft/rollback/record.ts";
+import { createRaft } from "../../src/raft/start.ts";
+import type { RaftState } from "../../src/raft/state.ts";
 import { step } from "../../src/raft/step.ts";
 import {
   type Configuration,

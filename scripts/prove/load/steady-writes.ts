@@ -11,7 +11,7 @@ import { readNumber } from "../../stage/metrics.ts";
 import type { StagedNode } from "../../stage/stage.ts";
 import { formatCount } from "../../stage/table.ts";
 import type { Check } from "../experiment.ts";
-import type { SteadyCase } from "./steady-cases.ts";
+import type { SteadyCase } from "./steady-case.ts";
 
 const writesAtOnce = 64;
 const keys = 1_000;

@@ -12,7 +12,8 @@ import { leaderOf, pause, type Stage, type StagedNode } from "../../stage/stage.
 import { formatCount, formatMs } from "../../stage/table.ts";
 import type { Check, Experiment } from "../experiment.ts";
 import { returningChecks } from "./returning.ts";
-import { type Heavy, leaseLateMsMax, type SteadyCase, steadyCases } from "./steady-cases.ts";
+import type { Heavy, SteadyCase } from "./steady-case.ts";
+import { leaseLateMsMax, steadyCases } from "./steady-cases.ts";
 
 /** Of what does not wait for the heavy request. */
 const besideMsMax = 500;

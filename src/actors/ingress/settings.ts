@@ -5,7 +5,8 @@
  * They are current for every entry whose result is known here. Whoever was told that one is made finds it at that node.
  */
 
-import { type Setting, type SettingSpace, settingSpaces } from "../../kv/setting.ts";
+import { type SettingSpace, settingSpaces } from "../../kv/rows/keys.ts";
+import type { Setting } from "../../kv/setting.ts";
 import type { SettingsChanged } from "../protocol/store-ingress.ts";
 
 /** What the rooms see of them. */

@@ -7,7 +7,7 @@
  */
 
 import type { BootWitness } from "../../raft/options.ts";
-import type { WitnessRecord } from "../../raft/rollback/witness.ts";
+import type { WitnessRecord } from "../../raft/rollback/record.ts";
 import type { HardState, LogIndex, SnapshotMetadata, Term, TermRun, WriteId } from "../../raft/types.ts";
 
 /**

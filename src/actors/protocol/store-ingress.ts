@@ -5,7 +5,7 @@
  * Bound: results only of commands that this node's ingress proposed, so at most `proposalsInFlightMax`.
  */
 
-import type { SettingSpace } from "../../kv/setting.ts";
+import type { SettingSpace } from "../../kv/rows/keys.ts";
 import type { LogIndex, Term } from "../../raft/types.ts";
 
 /** The state is ready to be read in this directory, by a real path. The first message, and after each snapshot installed. */

@@ -4,6 +4,7 @@
  */
 
 import { assert } from "../../base/errors/assert.ts";
+import type { Room } from "../../raft/log/room.ts";
 import type { RaftState } from "../../raft/state.ts";
 import {
   type Configuration,
@@ -14,17 +15,16 @@ import {
   type Term,
 } from "../../raft/types.ts";
 import type { RaftConfig } from "../protocol/config.ts";
-import type { LeadershipChanged, ProposalAccepted } from "../protocol/ingress-raft.ts";
+import type { LeadershipChanged, ProposalAccepted, SpaceChanged } from "../protocol/ingress-raft.ts";
 import type { LogOpened } from "../protocol/raft-log.ts";
 import type { StoreOpened } from "../protocol/raft-store.ts";
 import type { AdvertisedAddresses } from "../runtime/context.ts";
 import type { MembersResponse } from "../transport/wire/service-message.ts";
+import type { SpaceNotice } from "../transport/wire/space-notice.ts";
 import { type Comparison, createComparison } from "./comparison-state.ts";
 import { createFreshness, type Freshness } from "./freshness.ts";
 import { createHealth, type Health } from "./health-state.ts";
 import { PackedRuns } from "./packed-runs.ts";
-import { createSpace, type Space } from "./step/space.ts";
-import type { StampEnds } from "./step/tell-time.ts";
 
 /** Ingress asks under ids from 1; the actor's own asks have ids from here on. */
 export const ownReadIdsFrom: number = 2 ** 52;
@@ -34,6 +34,30 @@ export const ownProposalId = 0;
 
 /** Without reads of clients, this node confirms how fresh it is this often. */
 export const ownReadTicks = 2;
+
+export interface Space {
+  own: Room;
+  /** The last word of each other node, while it says anything. */
+  readonly heard: Map<NodeId, { readonly notice: SpaceNotice; ticksLeft: number }>;
+  /** What ingress was told last. */
+  shown: SpaceChanged;
+  /** To whom this node has said who is short, and how long ago; null while nobody is. */
+  said: string | null;
+  ticksSinceSaid: number;
+}
+
+export function createSpace(): Space {
+  const shown: SpaceChanged = { kind: "spaceChanged", refusing: false, short: [] };
+  return { own: "ample", heard: new Map(), shown, said: null, ticksSinceSaid: 0 };
+}
+
+/** How stamps stood to this node's clock when they ended: the least since its term began. */
+export interface StampEnds {
+  readonly term: Term;
+  readonly leastOffsetMs: number;
+  /** Ticks since the store was told. */
+  readonly untoldTicks: number;
+}
 
 export interface RaftActorState {
   readonly config: RaftConfig;

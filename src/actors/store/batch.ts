@@ -16,10 +16,11 @@ import { type AppliedBatch, applyBatch, type MachineEntry, type OwnResult } from
 import type { Trim } from "../../kv/machine/trim.ts";
 import { resultToWire } from "../../kv/result.ts";
 import type { WantedRows } from "../../kv/rows/read-ahead.ts";
-import type { Row, RowReader, Scan } from "../../kv/rows/row.ts";
+import type { RowReader, Scan } from "../../kv/rows/row.ts";
 import { fitsRedo } from "../../storage/state/redo-file.ts";
 import type { WireResult } from "../protocol/store-ingress.ts";
 import { onLeasesChanged } from "./expiry.ts";
+import type { ReadPiece } from "./input.ts";
 import { changedSettings } from "./settings.ts";
 import { isInstalling, type Making, type StoreState } from "./state.ts";
 
@@ -97,14 +98,6 @@ function scansOfEntry(entry: MachineEntry, reader: RowReader): readonly Scan[] {
   if (entry.kind !== "command") return [];
   const { command } = entry;
   return [...scansOf(command.operation), ...scansOfJudgement(command, reader, { crc32, codec: { decode } })];
-}
-
-/** Rows of one scan that was asked for. */
-export interface ReadPiece {
-  readonly wanted: WantedRows;
-  readonly rows: readonly Row[];
-  /** Whether the scan has no more. */
-  readonly complete: boolean;
 }
 
 /** The batch that is made has rested. */

@@ -29,8 +29,7 @@ import { type RedoBatch, RedoFile } from "../../storage/state/redo-file.ts";
 import type { OpenedGeneration, StateGenerations } from "../../storage/state-generations.ts";
 import type { ReadSnapshotChunk, StoreSnapshotChunk } from "../protocol/raft-store.ts";
 import type { Supervisor } from "../runtime/context.ts";
-import type { ReadPiece } from "./batch.ts";
-import type { Generation, StoreInput, StoreTask } from "./input.ts";
+import type { Generation, ReadPiece, StoreInput, StoreTask } from "./input.ts";
 import { Reclaim } from "./reclaim.ts";
 
 export interface StoreDiskParts {

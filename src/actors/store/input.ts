@@ -19,7 +19,6 @@ import type {
   StoreToRaft,
 } from "../protocol/raft-store.ts";
 import type { BatchApplied, IngressToStore, StoreToIngress } from "../protocol/store-ingress.ts";
-import type { ReadPiece } from "./batch.ts";
 
 /** A generation of the state as the actor works on it. */
 export interface Generation {
@@ -28,6 +27,14 @@ export interface Generation {
   readonly reader: RowReader;
   readonly meta: StateMeta;
   readonly configuration: Configuration;
+}
+
+/** Rows of one scan that was asked for. */
+export interface ReadPiece {
+  readonly wanted: WantedRows;
+  readonly rows: readonly Row[];
+  /** Whether the scan has no more. */
+  readonly complete: boolean;
 }
 
 export type StoreInput =

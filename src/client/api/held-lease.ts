@@ -11,7 +11,11 @@ import { onAbort } from "../support/abort.ts";
 import { AwaitedSignal } from "../support/awaited-signal.ts";
 import { withoutCall } from "../support/refusal.ts";
 import { startBackgroundTimer, type Timer, timerMsMax } from "../support/timer.ts";
-import type { GrantedLease } from "./leases.ts";
+
+export interface GrantedLease {
+  readonly id: string;
+  readonly ttlMs: number;
+}
 
 /** Of the call that grants the lease; its signal does not end the lease later. */
 export type HoldOptions = CallOptions;

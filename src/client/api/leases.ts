@@ -13,13 +13,8 @@ import { checkName, ttlMsOf } from "../check/value.ts";
 import { bytesOf, requiredBytesIn } from "../support/bytes.ts";
 import { about } from "../support/refusal.ts";
 import type { Answer } from "../transport/exchange.ts";
-import { HeldLease, type HoldOptions, type LeaseCalls } from "./held-lease.ts";
+import { type GrantedLease, HeldLease, type HoldOptions, type LeaseCalls } from "./held-lease.ts";
 import { arrayIn, numberIn, objectOf } from "./item.ts";
-
-export interface GrantedLease {
-  readonly id: string;
-  readonly ttlMs: number;
-}
 
 export interface Lease extends GrantedLease {
   /** Until it ends, unless it is kept alive. A new leader gives every lease its whole TTL again. */

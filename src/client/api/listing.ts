@@ -7,31 +7,15 @@ import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { isError } from "../../base/errors/caught.ts";
 import { type ClusterLink, expectStatus, jsonAt, storeRevisionOf } from "../call/cluster-link.ts";
 import type { KnownCluster } from "../call/known-cluster.ts";
-import { type KeyRange, type Order, type ReadOptions, rangePairs } from "../call/range.ts";
+import { type KeyRange, type Order, rangePairs } from "../call/range.ts";
 import { parseJson } from "../call/response.ts";
-import { checkListOptions, checkPageOptions } from "../check/call-options.ts";
+import { checkListOptions, checkPageOptions, type ListOptions, type PageOptions } from "../check/call-options.ts";
 import { checkRange } from "../check/range.ts";
 import { bytesOf, type KeyLike } from "../support/bytes.ts";
 import { linesOf } from "../support/lines.ts";
 import { about, named } from "../support/refusal.ts";
 import type { Answer, OpenAnswer } from "../transport/exchange.ts";
 import { arrayIn, headOf, type Item, itemOf, type KeyHead, numberIn } from "./item.ts";
-
-export interface ListOptions extends ReadOptions {
-  /** By bytes; default `asc`. */
-  readonly order?: Order | undefined;
-  /** Items at most. */
-  readonly limit?: number | undefined;
-}
-
-export interface PageOptions extends ReadOptions {
-  /** By bytes; default `asc`. */
-  readonly order?: Order | undefined;
-  /** Items at most: 1 to 10 000, default 1000. */
-  readonly limit?: number | undefined;
-  /** Of the page before. It belongs to that listing, and to the revision at which that began. */
-  readonly cursor?: string | undefined;
-}
 
 export interface Page<I> {
   /** The store revision that the whole listing shows; a watch from it misses nothing. */

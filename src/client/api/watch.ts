@@ -5,7 +5,7 @@
 
 import type { ClusterLink } from "../call/cluster-link.ts";
 import { type KeyRange, queryOf, rangePairs } from "../call/range.ts";
-import { checkWatchOptions } from "../check/call-options.ts";
+import { checkWatchOptions, type WatchOptions } from "../check/call-options.ts";
 import { checkWatched } from "../check/range.ts";
 import { type KeyLike, queryPair } from "../support/bytes.ts";
 import { holdProgram } from "../support/timer.ts";
@@ -13,30 +13,6 @@ import type { Change } from "./change.ts";
 import { ChangeFeed } from "./change-feed.ts";
 
 export type Watched = { readonly key: KeyLike } | KeyRange;
-
-export interface WatchOptions {
-  /**
-   * The changes after this revision, or after the change with this `id`; a listing's `revision` can be handed on as it
-   * is. Without it: what changes from the call on. Writes of this client wait until the watch has begun; for those of
-   * others, await `started`.
-   */
-  readonly since?: number | string | undefined;
-  /** Whether each change carries what the key was before. */
-  readonly previous?: boolean | undefined;
-  /** Ends the watch, which then throws the signal's reason. */
-  readonly signal?: AbortSignal | undefined;
-  /** How many milliseconds it looks for a node that serves it, before it fails as that node does. No bound by default. */
-  readonly patienceMs?: number | undefined;
-  /**
-   * Ends the connection to a node whose state is older, or that says nothing for so long, and goes on at another: from
-   * 3 000. No bound by default.
-   */
-  readonly maxAgeMs?: number | undefined;
-  /** Whether the program may end while a change is awaited. Default false. */
-  readonly background?: boolean | undefined;
-  /** Told when a node serves the watch, and when the connection ends: what changes from then on comes late. */
-  readonly onConnection?: ((isOpen: boolean) => void) | undefined;
-}
 
 /**
  * The changes, one at a time, from the moment of the call. `next` throws a BalsaError if the request is wrong, and

@@ -7,7 +7,7 @@ import type { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { ErrorCode } from "../../base/errors/codes.ts";
 import type { Exchange } from "../transport/exchange.ts";
 import { clusterIdHeader, type KnownCluster } from "./known-cluster.ts";
-import type { WriteNames, WriteSession } from "./write-names.ts";
+import { freshKey, type Repetition, type WriteNames } from "./write-names.ts";
 
 /** What every call of the client takes. */
 export interface CallOptions {
@@ -27,20 +27,6 @@ export interface WriteOptions extends CallOptions {
    */
   readonly idempotencyKey?: string | undefined;
 }
-
-/**
- * Why a call may be sent again:
- * - `read`: it changes nothing.
- * - `idempotent`: a second time changes nothing more.
- * - `keyed`: the cluster knows it by its idempotency key. With `own`, the client made the key up, and nobody else relies
- *   on it.
- * - `numbered`: the cluster knows it by its number in a session of this client.
- * - `once`: it may not, unless it certainly was not applied.
- */
-export type Repetition =
-  | { readonly kind: "read" | "idempotent" | "once" }
-  | { readonly kind: "keyed"; readonly key: string; readonly own: boolean }
-  | { readonly kind: "numbered"; readonly session: WriteSession; readonly number: number };
 
 export interface Call extends CallOptions {
   readonly method: Exchange["method"];
@@ -69,25 +55,6 @@ export interface Call extends CallOptions {
 export const read: Repetition = { kind: "read" };
 export const once: Repetition = { kind: "once" };
 export const idempotent: Repetition = { kind: "idempotent" };
-
-const keyCharacters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-
-const keyLength = 16;
-/** Random bytes for many keys: asking for them costs more than all else of a key. */
-const randomBytes = new Uint8Array(256 * keyLength);
-let randomBytesUsed = randomBytes.length;
-
-/** 96 random bits: short, since the cluster keeps each for 10 minutes, and long enough never to meet another. */
-export function freshKey(): Repetition {
-  if (randomBytesUsed === randomBytes.length) {
-    crypto.getRandomValues(randomBytes);
-    randomBytesUsed = 0;
-  }
-  let key = "";
-  for (const end = randomBytesUsed + keyLength; randomBytesUsed < end; randomBytesUsed++)
-    key += keyCharacters.charAt((randomBytes[randomBytesUsed] ?? 0) % 64);
-  return { kind: "keyed", key, own: true };
-}
 
 /** Failures that another node, or the same one a little later, may not have. */
 const passing: ReadonlySet<ErrorCode> = new Set([

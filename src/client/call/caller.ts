@@ -18,20 +18,11 @@ import {
   openExchange,
 } from "../transport/exchange.ts";
 import type { Transport } from "../transport/transport.ts";
-import {
-  after,
-  type Call,
-  expectationFields,
-  freshKey,
-  isPassing,
-  mayRepeat,
-  nameFields,
-  type Repetition,
-  settles,
-} from "./call.ts";
+import { after, type Call, expectationFields, isPassing, mayRepeat, nameFields, settles } from "./call.ts";
 import { ClusterTracker, type KnownCluster } from "./known-cluster.ts";
 import { errorOf, gatewayFailureOf } from "./response.ts";
 import { Places } from "./semaphore.ts";
+import { freshKey, type Repetition } from "./write-names.ts";
 
 export interface CallerOptions {
   readonly transport: Transport;

@@ -8,12 +8,12 @@ import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { bytesOf } from "../support/bytes.ts";
 import { pause } from "../support/timer.ts";
 import type { Answer, OpenAnswer } from "../transport/exchange.ts";
-import { type Call, type CallOptions, once, type Repetition, read, type WriteOptions } from "./call.ts";
+import { type Call, type CallOptions, once, read, type WriteOptions } from "./call.ts";
 import type { Caller } from "./caller.ts";
 import type { KnownCluster } from "./known-cluster.ts";
 import { levelPairs, queryOf, type ReadOptions } from "./range.ts";
 import { errorOf, type JsonObject, jsonObjectOf, revisionIn } from "./response.ts";
-import { WriteNames } from "./write-names.ts";
+import { type Repetition, WriteNames } from "./write-names.ts";
 
 export interface LinkOptions {
   /** Whether reads are answered no older than what this client has seen. */

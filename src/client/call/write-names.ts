@@ -7,8 +7,6 @@
  * meanwhile. So no write waits for it, and a program that writes little has none. Older clusters have no sessions.
  */
 
-import { freshKey, type Repetition } from "./call.ts";
-
 /** As many as a session's window has on the cluster. */
 export const sessionNumbersMax = 4096;
 /** Writes under a key before a session is worth its place. */
@@ -17,6 +15,39 @@ const keyedWritesMin = 8;
 const openAgainMs = 2_000;
 /** The same after one of which nothing is heard: some platforms drop what goes on in the background. */
 const openingMsMax = 60_000;
+
+/**
+ * Why a call may be sent again:
+ * - `read`: it changes nothing.
+ * - `idempotent`: a second time changes nothing more.
+ * - `keyed`: the cluster knows it by its idempotency key. With `own`, the client made the key up, and nobody else relies
+ *   on it.
+ * - `numbered`: the cluster knows it by its number in a session of this client.
+ * - `once`: it may not, unless it certainly was not applied.
+ */
+export type Repetition =
+  | { readonly kind: "read" | "idempotent" | "once" }
+  | { readonly kind: "keyed"; readonly key: string; readonly own: boolean }
+  | { readonly kind: "numbered"; readonly session: WriteSession; readonly number: number };
+
+const keyCharacters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+
+const keyLength = 16;
+/** Random bytes for many keys: asking for them costs more than all else of a key. */
+const randomBytes = new Uint8Array(256 * keyLength);
+let randomBytesUsed = randomBytes.length;
+
+/** 96 random bits: short, since the cluster keeps each for 10 minutes, and long enough never to meet another. */
+export function freshKey(): Repetition {
+  if (randomBytesUsed === randomBytes.length) {
+    crypto.getRandomValues(randomBytes);
+    randomBytesUsed = 0;
+  }
+  let key = "";
+  for (const end = randomBytesUsed + keyLength; randomBytesUsed < end; randomBytesUsed++)
+    key += keyCharacters.charAt((randomBytes[randomBytesUsed] ?? 0) % 64);
+  return { kind: "keyed", key, own: true };
+}
 
 export class WriteSession {
   readonly #id: string;

@@ -3,18 +3,72 @@
  * What options each call takes, and what their values have to be.
  */
 
-import type { ListOptions, PageOptions } from "../api/listing.ts";
 import type { DeleteOptions, PutOptions } from "../api/put.ts";
 import type { SnapshotOptions } from "../api/snapshot.ts";
-import type { WatchOptions } from "../api/watch.ts";
 import type { CallOptions, WriteOptions } from "../call/call.ts";
-import type { ReadOptions } from "../call/range.ts";
-import type { ElectionOptions } from "../recipes/election.ts";
-import type { QueueOptions } from "../recipes/wait-queue.ts";
-import type { TransactionOptions } from "../store-client.ts";
+import type { Order, ReadOptions } from "../call/range.ts";
+import type { KeyLike } from "../support/bytes.ts";
 import { refusal, shown } from "../support/refusal.ts";
 import { checkOptions, namesOf, type OptionNames } from "./options.ts";
 import { checkBytes, checkChoice, checkName, checkWhole, isWhole, lifeMsOf } from "./value.ts";
+
+export interface ListOptions extends ReadOptions {
+  /** By bytes; default `asc`. */
+  readonly order?: Order | undefined;
+  /** Items at most. */
+  readonly limit?: number | undefined;
+}
+
+export interface PageOptions extends ReadOptions {
+  /** By bytes; default `asc`. */
+  readonly order?: Order | undefined;
+  /** Items at most: 1 to 10 000, default 1000. */
+  readonly limit?: number | undefined;
+  /** Of the page before. It belongs to that listing, and to the revision at which that began. */
+  readonly cursor?: string | undefined;
+}
+
+export interface WatchOptions {
+  /**
+   * The changes after this revision, or after the change with this `id`; a listing's `revision` can be handed on as it
+   * is. Without it: what changes from the call on. Writes of this client wait until the watch has begun; for those of
+   * others, await `started`.
+   */
+  readonly since?: number | string | undefined;
+  /** Whether each change carries what the key was before. */
+  readonly previous?: boolean | undefined;
+  /** Ends the watch, which then throws the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
+  /** How many milliseconds it looks for a node that serves it, before it fails as that node does. No bound by default. */
+  readonly patienceMs?: number | undefined;
+  /**
+   * Ends the connection to a node whose state is older, or that says nothing for so long, and goes on at another: from
+   * 3 000. No bound by default.
+   */
+  readonly maxAgeMs?: number | undefined;
+  /** Whether the program may end while a change is awaited. Default false. */
+  readonly background?: boolean | undefined;
+  /** Told when a node serves the watch, and when the connection ends: what changes from then on comes late. */
+  readonly onConnection?: ((isOpen: boolean) => void) | undefined;
+}
+
+export type TransactionOptions = WriteOptions & Pick<ReadOptions, "level" | "maxAgeMs" | "minRevision">;
+
+export interface QueueOptions {
+  /** How long the place is kept for a holder that is gone, as `"30s"`: 1 s to a year. Default 10 s. Not beside `ttlMs`. */
+  readonly ttl?: string | undefined;
+  /** The same in milliseconds. */
+  readonly ttlMs?: number | undefined;
+  /** Ends the waiting, which then throws the signal's reason; what is held already it does not touch. */
+  readonly signal?: AbortSignal | undefined;
+  /** How long to wait in line, at most; then `TIMEOUT`. No bound by default, 0 or less takes a free place or none. */
+  readonly waitMs?: number | undefined;
+}
+
+export interface ElectionOptions extends QueueOptions {
+  /** What others learn of this candidate once it leads, such as its address. Default empty. */
+  readonly value?: KeyLike | undefined;
+}
 
 const call = namesOf<CallOptions>({ signal: true, timeoutMs: true });
 const write = namesOf<WriteOptions>({ signal: true, timeoutMs: true, idempotencyKey: true });

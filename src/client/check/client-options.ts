@@ -3,13 +3,43 @@
  * What a client is made with.
  */
 
-import type { ClientOptions } from "../store-client.ts";
 import { OptionError } from "../support/option-error.ts";
 import { isBytes, shown } from "../support/refusal.ts";
 import type { TlsOptions } from "../support/tls-options.ts";
 import { checkOptions, namesOf } from "./options.ts";
 
 const example = '["http://127.0.0.1:8091"]';
+
+// Programs for browsers often do not name this library themselves, and the types would not compile.
+/// <reference lib="esnext.disposable" preserve="true" />
+
+export interface ClientOptions {
+  /**
+   * URLs of nodes, as `http://127.0.0.1:8091`; without a scheme, `http://` is meant. With `tls`, and with a
+   * `token` for other machines, it is `https://`. A path is a prefix for all requests, as behind a proxy.
+   * `user:password@` is sent as Basic authentication.
+   */
+  readonly endpoints: readonly string[];
+  /** How nodes with `https://` are known, and this client to them. Node.js only: elsewhere the platform decides. */
+  readonly tls?: TlsOptions | undefined;
+  /** Says who this client is, where nodes want to know (`balsa token create`). Sent to the endpoints and nowhere else. */
+  readonly token?: string | undefined;
+  /** Of a whole call, over however many nodes: 1 to 60 000. Default 5 000. */
+  readonly timeoutMs?: number;
+  /**
+   * Reads never go back in time: each is answered no older than what this client has seen, by whatever node and at
+   * whatever level. Starts over when another cluster takes the endpoints. Default false.
+   */
+  readonly session?: boolean;
+  /**
+   * Every write gets a name of its own, so that it is sent again when nobody knows what became of it. Default true. The
+   * name is an idempotency key at first, and a number in a session once the cluster has opened one for this client.
+   */
+  readonly repeatWrites?: boolean;
+  /** How often a call goes through all endpoints within its time. No bound by default. */
+  readonly roundsMax?: number;
+}
+
 const known = namesOf<ClientOptions>({
   ...{ endpoints: true, tls: true, token: true, timeoutMs: true, session: true, repeatWrites: true, roundsMax: true },
 });

@@ -6,17 +6,11 @@
 import type { Item } from "../api/item.ts";
 import type { Compare } from "../api/transaction.ts";
 import type { ClusterLink } from "../call/cluster-link.ts";
-import { checkQueueOptions } from "../check/call-options.ts";
-import type { StoreClient } from "../store-client.ts";
+import { checkQueueOptions, type ElectionOptions } from "../check/call-options.ts";
 import type { KeyLike } from "../support/bytes.ts";
 import { about } from "../support/refusal.ts";
 import { type HeldPlace, heldCompare, putPlace } from "./held-key.ts";
-import { lineOf, type QueueOptions, standInLine } from "./wait-queue.ts";
-
-export interface ElectionOptions extends QueueOptions {
-  /** What others learn of this candidate once it leads, such as its address. Default empty. */
-  readonly value?: KeyLike | undefined;
-}
+import { lineOf, type RecipeClient, standInLine } from "./wait-queue.ts";
 
 export interface Leader {
   readonly value: Uint8Array;
@@ -76,7 +70,7 @@ export class Leadership implements AsyncDisposable {
 
 /** Resolves when this candidate leads; candidates lead in the order in which they came. */
 export async function elect(
-  client: StoreClient,
+  client: RecipeClient,
   link: ClusterLink,
   name: string,
   options: ElectionOptions,
@@ -90,7 +84,7 @@ export async function elect(
 }
 
 /** Who leads; undefined when nobody stands for election. */
-export async function leaderOf(client: StoreClient, name: string): Promise<Leader | undefined> {
+export async function leaderOf(client: RecipeClient, name: string): Promise<Leader | undefined> {
   let leader: Item | undefined;
   for await (const item of client.list({ prefix: lineOf("election", name) })) {
     if (leader === undefined || item.createRevision < leader.createRevision) leader = item;

@@ -5,11 +5,10 @@
 
 import type { Compare } from "../api/transaction.ts";
 import type { ClusterLink } from "../call/cluster-link.ts";
-import { checkQueueOptions } from "../check/call-options.ts";
-import type { StoreClient } from "../store-client.ts";
+import { checkQueueOptions, type QueueOptions } from "../check/call-options.ts";
 import { about } from "../support/refusal.ts";
 import { type HeldPlace, heldCompare } from "./held-key.ts";
-import { lineOf, type QueueOptions, standInLine } from "./wait-queue.ts";
+import { lineOf, type RecipeClient, standInLine } from "./wait-queue.ts";
 
 /**
  * A lock that is held, until `release`, the end of an `await using`, or `lost`.
@@ -58,7 +57,12 @@ export class Lock implements AsyncDisposable {
 }
 
 /** Resolves when the lock is held; those who wait get it in the order in which they came. */
-export async function lock(client: StoreClient, link: ClusterLink, name: string, options: QueueOptions): Promise<Lock> {
+export async function lock(
+  client: RecipeClient,
+  link: ClusterLink,
+  name: string,
+  options: QueueOptions,
+): Promise<Lock> {
   return await about("lock", name, async () => {
     const line = lineOf("lock", name);
     checkQueueOptions("lock", options);

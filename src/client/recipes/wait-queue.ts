@@ -4,25 +4,26 @@
  */
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
-import type { KeyHead } from "../api/item.ts";
+import type { Item, KeyHead } from "../api/item.ts";
+import type { Leases } from "../api/leases.ts";
+import type { Page } from "../api/listing.ts";
+import type { Watch, Watched } from "../api/watch.ts";
 import type { ClusterLink } from "../call/cluster-link.ts";
+import type { KeyRange } from "../call/range.ts";
+import type { PageOptions, QueueOptions, WatchOptions } from "../check/call-options.ts";
 import { checkBytes, checkName, lifeMsOf } from "../check/value.ts";
-import type { StoreClient } from "../store-client.ts";
 import { joinSignals } from "../support/abort.ts";
 import { type KeyLike, textOf } from "../support/bytes.ts";
 import { OptionError } from "../support/option-error.ts";
 import { timerMsMax } from "../support/timer.ts";
 import { HeldPlace, type Place, putPlace } from "./held-key.ts";
 
-export interface QueueOptions {
-  /** How long the place is kept for a holder that is gone, as `"30s"`: 1 s to a year. Default 10 s. Not beside `ttlMs`. */
-  readonly ttl?: string | undefined;
-  /** The same in milliseconds. */
-  readonly ttlMs?: number | undefined;
-  /** Ends the waiting, which then throws the signal's reason; what is held already it does not touch. */
-  readonly signal?: AbortSignal | undefined;
-  /** How long to wait in line, at most; then `TIMEOUT`. No bound by default, 0 or less takes a free place or none. */
-  readonly waitMs?: number | undefined;
+/** The part of the client that locks and elections are built on. */
+export interface RecipeClient {
+  readonly leases: Leases;
+  list(range: KeyRange): AsyncIterable<Item>;
+  keysPage(range: KeyRange, options: PageOptions): Promise<Page<KeyHead>>;
+  watch(watched: Watched, options: WatchOptions): Watch;
 }
 
 const ttlMsDefault = 10_000;
@@ -37,7 +38,7 @@ export function lineOf(kind: "lock" | "election", name: string): string {
 
 /** Resolves when this is the first place in line. The place is given back when it throws. */
 export async function standInLine(
-  client: StoreClient,
+  client: RecipeClient,
   link: ClusterLink,
   line: string,
   value: KeyLike,
@@ -67,7 +68,7 @@ export async function standInLine(
 
 /** Who stands right before, as of a revision; throws when this place itself is gone. */
 async function lookAhead(
-  client: StoreClient,
+  client: RecipeClient,
   line: string,
   { key, fence, lease }: Place,
   signal: AbortSignal,
@@ -95,7 +96,7 @@ interface Waiting {
 }
 
 /** Resolves when that key may be gone: the caller looks again. */
-async function untilGone(client: StoreClient, { key }: KeyHead, { since, untilMs, signal }: Waiting): Promise<void> {
+async function untilGone(client: RecipeClient, { key }: KeyHead, { since, untilMs, signal }: Waiting): Promise<void> {
   const leftMs = untilMs - performance.now();
   if (leftMs <= 0) throw new BalsaError("TIMEOUT", `${textOf(key)} is still before this one`, "not-applied");
   const changes = client.watch({ key }, { since, signal });

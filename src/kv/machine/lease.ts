@@ -17,6 +17,7 @@ import {
   attachmentScan,
   attachmentScanWithin,
   dueKey,
+  type KeyRange,
   keyName,
   keyOfAttachment,
   leaseKey,
@@ -31,7 +32,6 @@ import type { Row, RowChange, Scan } from "../rows/row.ts";
 import { changesWithin, type StagedRows } from "../rows/staged-rows.ts";
 import type { Steps } from "../rows/steps.ts";
 import type { Lease } from "../state-view.ts";
-import type { KeyRange } from "../transaction.ts";
 
 export interface LeaseRecord {
   readonly ttlMs: number;

@@ -4,7 +4,15 @@
  */
 
 import { type Change, changeBytes, chunkBytesTarget, encodeChunk } from "../rows/history.ts";
-import { type ChangePosition, currentKey, currentScan, keyName, keyOfCurrent, metaKey } from "../rows/keys.ts";
+import {
+  type ChangePosition,
+  currentKey,
+  currentScan,
+  type KeyRange,
+  keyName,
+  keyOfCurrent,
+  metaKey,
+} from "../rows/keys.ts";
 import { addNumberedRow, encodeMeta, exchangeHash, type StateMeta } from "../rows/meta.ts";
 import { PackedRows } from "../rows/packed-rows.ts";
 import { isBefore, overlaid, type ReadAhead } from "../rows/read-ahead.ts";
@@ -18,9 +26,8 @@ import {
   leaseIdOfRow,
   type ValueRecord,
 } from "../rows/record.ts";
-import type { RowChange, RowChanges, RowReader } from "../rows/row.ts";
+import type { Order, RowChange, RowChanges, RowReader } from "../rows/row.ts";
 import { changesWithin, StagedRows } from "../rows/staged-rows.ts";
-import type { KeyRange, Order } from "../transaction.ts";
 import { LeaseTable } from "./lease.ts";
 import type { Trim } from "./trim.ts";
 

@@ -6,21 +6,13 @@
 
 import type { MachineLimits } from "../limits.ts";
 import type { Refusal, TransactionResult } from "../result.ts";
-import { compareBytes, keyName, keyOfCurrent } from "../rows/keys.ts";
+import { compareBytes, type KeyRange, keyName, keyOfCurrent } from "../rows/keys.ts";
 import { PackedRows } from "../rows/packed-rows.ts";
 import { isBefore, RowsMissingError } from "../rows/read-ahead.ts";
-import type { ValueRecord } from "../rows/record.ts";
-import type { Row } from "../rows/row.ts";
+import type { KeyItem, KeyRecord, ValueRecord } from "../rows/record.ts";
+import type { Order, Row } from "../rows/row.ts";
 import type { Steps } from "../rows/steps.ts";
-import type { KeyItem, KeyRecord } from "../state-view.ts";
-import {
-  type Compare,
-  isInRange,
-  type KeyRange,
-  type Order,
-  type Transaction,
-  type TransactionOperation,
-} from "../transaction.ts";
+import { type Compare, isInRange, type Transaction, type TransactionOperation } from "../transaction.ts";
 
 export interface Keyed<Value> {
   readonly key: Uint8Array;

@@ -24,10 +24,8 @@
  * Numbers are big-endian, so that bytewise order is theirs.
  */
 
-import type { SettingId, SettingSpace } from "../setting.ts";
-import type { KeyRange, Order } from "../transaction.ts";
 import { allocate } from "./arena.ts";
-import type { Scan } from "./row.ts";
+import type { Order, Scan } from "./row.ts";
 
 export const rowPrefixes = {
   attachment: 0x61,
@@ -135,6 +133,16 @@ export function writeOutcomeKey(sessionId: Uint8Array, number: number): Uint8Arr
   row.set(sessionId, 1);
   writeWhole(viewOf(row), 1 + sessionId.length, number);
   return row;
+}
+
+/** What the documents are of. Each kind has bounds of its own, so that none takes another's room. */
+export const settingSpaces = ["tokens", "caches"] as const;
+export type SettingSpace = (typeof settingSpaces)[number];
+
+export interface SettingId {
+  readonly space: SettingSpace;
+  /** 1 to `settingNameBytesMax` bytes. */
+  readonly name: Uint8Array;
 }
 
 /** How the kinds of settings stand in rows and commands; 0 is none. */
@@ -264,4 +272,17 @@ export function writeWhole(view: DataView, offset: number, value: number): void 
 export function readWhole(view: DataView, offset: number): number {
   const value = view.getUint32(offset) * 2 ** 32 + view.getUint32(offset + 4);
   return Number.isSafeInteger(value) ? value : Number.NaN;
+}
+
+/** Keys in [from, to), in order of bytes. An empty `from` is below every key, `to` null above every key. */
+export interface KeyRange {
+  readonly from: Uint8Array;
+  readonly to: Uint8Array | null;
+}
+
+/** The least key above `key`. */
+export function successorOf(key: Uint8Array): Uint8Array {
+  const successor = new Uint8Array(key.length + 1);
+  successor.set(key);
+  return successor;
 }

@@ -7,8 +7,7 @@
  * been read is good until the next batch is written.
  */
 
-import { successorOf } from "../transaction.ts";
-import { compareBytes, keyName } from "./keys.ts";
+import { compareBytes, keyName, successorOf } from "./keys.ts";
 import type { Row, Scan } from "./row.ts";
 
 /** More rows of this scan are wanted: read `rest`, at least `rowsMin` of it, `add` them, and go on. */

@@ -14,12 +14,32 @@
  * | 38– | the value |
  */
 
-import type { KeyRecord } from "../state-view.ts";
 import { allocate } from "./arena.ts";
 import { putUint32, putWhole, uint32At, wholeAt } from "./keys.ts";
 
 /** CRC-32 of `bytes`, continued from that of what came before. Node's is `zlib.crc32`. */
 export type Crc32 = (bytes: Uint8Array, before?: number) => number;
+
+export interface KeyRecord {
+  readonly value: Uint8Array;
+  readonly createRevision: number;
+  readonly modRevision: number;
+  /** Puts since the key was created, from 1. */
+  readonly version: number;
+  /** 0: none. */
+  readonly leaseId: number;
+}
+
+/** A key and its record as a listing has it. */
+export interface KeyItem {
+  readonly key: Uint8Array;
+  /** Null when values were not asked for. */
+  readonly value: Uint8Array | null;
+  readonly createRevision: number;
+  readonly modRevision: number;
+  readonly version: number;
+  readonly leaseId: number;
+}
 
 /** A key that is there. `hash` is its checksum: what the state's hash sums. */
 export interface ValueRecord extends KeyRecord {

@@ -4,8 +4,6 @@
  * together.
  */
 
-import type { Order } from "../transaction.ts";
-
 export interface Row {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
@@ -26,6 +24,8 @@ export interface RowChanges extends Iterable<RowChange> {
 export interface RowReader {
   get(key: Uint8Array): Uint8Array | undefined;
 }
+
+export type Order = "asc" | "desc";
 
 /** Rows with keys in [from, to), one after the other. */
 export interface Scan {

@@ -11,27 +11,11 @@ import { assert } from "../assert.ts";
 import { quorumReached } from "../members/quorum.ts";
 import type { RaftOptions } from "../options.ts";
 import { hasCommittedInTerm, progressOfMember } from "../replication/commit.ts";
-import type { RaftState } from "../state.ts";
+import type { Lease, RaftState } from "../state.ts";
 import type { Term } from "../types.ts";
 
 /** Of a follower's word, so much is a leader's lease: their clocks may differ in rate by the rest. */
 const leasePart = 0.9;
-
-interface LeaseRound {
-  readonly round: number;
-  readonly sentAtMs: number;
-}
-
-export interface Lease {
-  /** As of the last `clock`; null before the first. */
-  nowMs: number | null;
-  /** This node elects nobody before; infinite until a clock says when that is. */
-  boundUntilMs: number;
-  /** A leader's rounds of heartbeats that may still carry a lease, ascending. */
-  rounds: LeaseRound[];
-  /** A voter was told to campaign in this term, and the others will not refuse it: no lease until the next. */
-  isGivenAway: boolean;
-}
 
 /** Null without leases. A node that has been in a term may have given its word just before it ended. */
 export function createLease(options: RaftOptions, currentTerm: Term): Lease | null {

@@ -11,19 +11,9 @@
 import { appliableIndex } from "../log/log.ts";
 import { bytesBetween } from "../log/log-weight.ts";
 import { isVoter } from "../members/configuration.ts";
-import type { RaftState } from "../state.ts";
+import type { Acknowledged, RaftState } from "../state.ts";
 import type { LogIndex, NodeId } from "../types.ts";
 import { sendAfterWrite } from "./send.ts";
-
-/** How far this log equals that of the term's leader, and how much of that the leader was told. */
-export interface Acknowledged {
-  matchIndex: LogIndex;
-  toldIndex: LogIndex;
-  /** The commit index in the leader's first append; null before it. */
-  firstLeaderCommit: LogIndex | null;
-  /** The leader has committed an entry of its own term without this node. */
-  isBypassed: boolean;
-}
 
 export function noneAcknowledged(): Acknowledged {
   return { matchIndex: 0, toldIndex: 0, firstLeaderCommit: null, isBypassed: false };

@@ -7,7 +7,7 @@
  * the next heartbeat does.
  */
 
-import type { RaftState } from "../state.ts";
+import type { AppendPace, RaftState } from "../state.ts";
 import type { LogIndex, NodeId } from "../types.ts";
 import { inflightMessages } from "./inflights.ts";
 import { makeDue, type Progress, wantsCommit } from "./progress.ts";
@@ -18,13 +18,6 @@ const gapMsMax = 25;
 const heartbeatMsMax = 250;
 /** A member that has asked will probably ask again: this many appends are not deferred for it. */
 const promptAppends = 4;
-
-/** A leader's appends, by which it tells whether the next are near. */
-export interface AppendPace {
-  /** Turns of this tick that brought entries. */
-  turns: number;
-  turnsOfLastTick: number;
-}
 
 export function noPace(): AppendPace {
   return { turns: 0, turnsOfLastTick: 0 };

@@ -10,8 +10,7 @@
 import { bytesBetween, bytesUpTo } from "../log/log-weight.ts";
 import { isVoter } from "../members/configuration.ts";
 import { note } from "../note.ts";
-import type { RaftState } from "../state.ts";
-import type { NodeId } from "../types.ts";
+import type { CommitLimit, RaftState, Throttle } from "../state.ts";
 import type { Progress } from "./progress.ts";
 
 /** A store stalls for seconds while LevelDB compacts, so rates are averaged from the start of a window, for at least this long. */
@@ -28,31 +27,6 @@ const writerShare = 0.6;
 const rateRatioMin = 0.75;
 /** The longest that one commit is delayed. */
 const delayMsMax = 2_000;
-
-/** The current window. Positions are offsets in the log, in bytes (`bytesUpTo`). */
-export interface Throttle {
-  ticks: number;
-  /** The position of the commit index when the window started. */
-  readonly commitPosition: number;
-  /** The position of each lagging voter's match index when the window started. */
-  readonly matchPositions: ReadonlyMap<NodeId, number>;
-  /** Null in a window that only measures. */
-  readonly limit: CommitLimit | null;
-}
-
-/** A token bucket. */
-interface CommitLimit {
-  /** Ticks since the limit started. */
-  ticks: number;
-  /** The rate at the start of the limit. */
-  readonly bytesPerTickMin: number;
-  /** Follows the rate of the voter, so that writers benefit when the machine gets faster. */
-  bytesPerTick: number;
-  /** Commits wait while this is not positive. */
-  creditBytes: number;
-  /** The position up to which commits are paid for. */
-  chargedPosition: number;
-}
 
 /** Must the commit index wait for a later tick? A change of members or of the leader never waits. */
 export function isCommitDelayed({ throttle, log, transferee, pendingConfigurationIndex }: RaftState): boolean {

@@ -13,7 +13,8 @@ import { committedEntryId, type RaftLog } from "../log/log.ts";
 import { termAt } from "../log/term-runs.ts";
 import { levelOf } from "../members/configuration.ts";
 import type { RaftState } from "../state.ts";
-import type { EntryId, LogIndex, Term } from "../types.ts";
+import type { EntryId, Term } from "../types.ts";
+import type { CommittedTerm, History } from "./record.ts";
 import { votersOf } from "./voters-known.ts";
 
 /** The cluster level from which members exchange their histories. */
@@ -21,29 +22,6 @@ const historyLevel = 5;
 
 /** The number of terms that are kept, the newest ones. */
 export const historyTermsMax = 64;
-
-/** A term in which a leader has committed entries. */
-export interface CommittedTerm {
-  readonly term: Term;
-  /** The start token of the process that led it. */
-  readonly token: number;
-  /** Its first entry that the leader's log still held. */
-  readonly firstIndex: LogIndex;
-  /** The term of the entry before `firstIndex`. */
-  readonly previousTerm: Term;
-}
-
-/** What a node sends for comparison. */
-export interface History {
-  /** The sender's start token. For a leader, it identifies the current term before anything in it is committed. */
-  readonly token: number;
-  /** The last entry that the sender knows to be committed. */
-  readonly committed: EntryId;
-  /** Ascending. */
-  readonly terms: readonly CommittedTerm[];
-  /** The sender leads as the only voter, so it needed no vote. */
-  readonly isAlone: boolean;
-}
 
 /** The optional `history` field of a message: absent until all members can read it. */
 export function historyField(state: RaftState): { readonly history?: History } {

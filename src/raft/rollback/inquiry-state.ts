@@ -4,10 +4,9 @@
  */
 
 import type { Voter } from "../message.ts";
-import type { BootWitness, RaftBoot } from "../options.ts";
-import type { RaftState } from "../state.ts";
+import type { RaftBoot } from "../options.ts";
 import type { EntryId, NodeId, Term } from "../types.ts";
-import type { Reach } from "./witness.ts";
+import type { Reach } from "./record.ts";
 
 export interface Answer {
   readonly term: Term;
@@ -48,42 +47,4 @@ export function createInquiry(): Inquiry {
 export function firstInquiry(id: NodeId, { witness, hardState, lastIndex }: RaftBoot): Inquiry {
   const reach = { term: hardState.currentTerm, index: lastIndex };
   return { ...createInquiry(), setBack: witness?.isSetBack === true ? { by: id, reach } : null };
-}
-
-type WitnessState = Pick<
-  RaftState,
-  | "changeRecordId"
-  | "committedChange"
-  | "committedTerms"
-  | "floor"
-  | "hasWitnesses"
-  | "isWitnessChanged"
-  | "lastRecordId"
-  | "lateInquiry"
-  | "rival"
-  | "loneLeaderId"
-  | "start"
-  | "startsBefore"
-  | "witnessed"
-  | "witnessTicks"
->;
-
-/** What was kept beside the log, or nothing. */
-export function createWitness(boot: BootWitness | undefined): WitnessState {
-  return {
-    changeRecordId: 0,
-    committedChange: boot?.committedChange ?? null,
-    committedTerms: boot?.committedTerms ?? [],
-    rival: null,
-    loneLeaderId: null,
-    floor: boot?.floor ?? null,
-    start: boot?.start ?? { number: 0, token: 0 },
-    startsBefore: boot?.startsBefore ?? [],
-    witnessed: new Map(boot?.witnessed.map((known) => [known.nodeId, known])),
-    isWitnessChanged: false,
-    lastRecordId: 0,
-    witnessTicks: 0,
-    hasWitnesses: false,
-    lateInquiry: null,
-  };
 }

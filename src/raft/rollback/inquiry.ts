@@ -37,16 +37,9 @@ import { askedNow, forgivingTimeouts, hasQuorumAnswered, otherVoters, unanswered
 import { compareHistory } from "./contradiction.ts";
 import { conflictsWith } from "./history.ts";
 import { createInquiry, type Inquiry } from "./inquiry-state.ts";
+import type { Reach, Start } from "./record.ts";
 import { nameOf } from "./voters-known.ts";
-import {
-  areWitnesses,
-  isBehind,
-  isStartForgotten,
-  onWitnessNotice,
-  type Reach,
-  remember,
-  type Start,
-} from "./witness.ts";
+import { areWitnesses, isBehind, isStartForgotten, onWitnessNotice, remember } from "./witness.ts";
 import { onWitnessRequest } from "./witness-answer.ts";
 
 /** Once a tick: asks those whose answers are missing or old. */

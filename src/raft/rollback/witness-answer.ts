@@ -12,8 +12,9 @@ import { send } from "../replication/send.ts";
 import type { RaftState } from "../state.ts";
 import type { NodeId } from "../types.ts";
 import { historyField } from "./history.ts";
+import type { Start } from "./record.ts";
 import { nameOf, votersOf } from "./voters-known.ts";
-import { isBehind, isStartForgotten, learnReach, remember, type Start, witnessedOf } from "./witness.ts";
+import { isBehind, isStartForgotten, learnReach, remember, witnessedOf } from "./witness.ts";
 
 /** Answers a node that has started; whoever it is, so that it can go on. */
 export function onWitnessRequest(state: RaftState, request: WitnessRequest, incarnation: string): void {

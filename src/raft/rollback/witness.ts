@@ -11,55 +11,15 @@ import { incarnationOf, levelOf } from "../members/configuration.ts";
 import type { WitnessNotice } from "../message.ts";
 import { send } from "../replication/send.ts";
 import type { RaftState } from "../state.ts";
-import type { EntryId, LogIndex, NodeId, Term } from "../types.ts";
-import { type CommittedTerm, historyField } from "./history.ts";
+import type { NodeId } from "../types.ts";
+import { historyField } from "./history.ts";
+import type { Reach, Start, Witnessed } from "./record.ts";
 
 /** The level from which on members speak of this to each other. */
 export const witnessLevel = 2;
 
 /** A leader tells what it knows once in so many election timeouts. */
 const noticeTimeouts = 3;
-
-/** One process of a data directory. Numbers rise by one; the token tells two processes on copies of it apart. */
-export interface Start {
-  readonly number: number;
-  readonly token: number;
-}
-
-/**
- * How far a disk had come: the term that it held, and the end of its log. Both are durable before a node says anything
- * that rests on them. A log may become shorter, but only in a later term. So by term first, this never goes back.
- */
-export interface Reach {
-  readonly term: Term;
-  readonly index: LogIndex;
-}
-
-/** What is remembered of one member's data directory. */
-export interface Witnessed {
-  readonly nodeId: NodeId;
-  readonly incarnation: string;
-  /** Null: none of its processes has asked here yet. */
-  readonly start: Start | null;
-  readonly reach: Reach;
-}
-
-/** What a node keeps beside its log. */
-export interface WitnessRecord {
-  /** Of this process. */
-  readonly start: Start;
-  /** The last ones before it, oldest first. */
-  readonly startsBefore: readonly Start[];
-  /** See `RaftState`. */
-  readonly floor: EntryId | null;
-  /** Whether this disk lacks what it once held, and the other voters have not all answered since. */
-  readonly isSetBack: boolean;
-  /** The last change of members that this node knows to be committed; null: none was since this is kept. */
-  readonly committedChange: EntryId | null;
-  /** See `history.ts`. Absent in the records of older releases. */
-  readonly committedTerms?: readonly CommittedTerm[];
-  readonly witnessed: readonly Witnessed[];
-}
 
 /** Do all members speak of this to each other? */
 export function areWitnesses({ configuration, hasWitnesses }: RaftState): boolean {

@@ -4,7 +4,7 @@
  */
 
 import { isUtf8 } from "node:buffer";
-import type { KeyRecord } from "../../kv/state-view.ts";
+import type { KeyRecord } from "../../kv/rows/record.ts";
 
 const [quote, backslash] = [0x22, 0x5c];
 

@@ -8,8 +8,8 @@ import { CodecError } from "../../base/cbor/codec-error.ts";
 import { defaultCodecLimits } from "../../base/cbor/well-formed.ts";
 import { settingNameBytesMax } from "../../kv/limits.ts";
 import { isBytes } from "../../kv/rows/bytes.ts";
-import { settingSpaceCodes } from "../../kv/rows/keys.ts";
-import { type PlainSetting, settingSpaces } from "../../kv/setting.ts";
+import { settingSpaceCodes, settingSpaces } from "../../kv/rows/keys.ts";
+import type { PlainSetting } from "../../kv/setting.ts";
 import {
   type BackupHeader,
   type BackupKey,

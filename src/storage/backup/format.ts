@@ -19,7 +19,7 @@
  */
 
 import { crc32 } from "node:zlib";
-import type { KeyRecord } from "../../kv/state-view.ts";
+import type { KeyRecord } from "../../kv/rows/record.ts";
 
 export interface BackupHeader {
   /** Of the cluster that it was taken from. */

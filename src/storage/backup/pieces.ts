@@ -3,7 +3,8 @@
  * A moment of a state as the bytes of a backup.
  */
 
-import type { KeyItem, StateMoment } from "../../kv/state-view.ts";
+import type { KeyItem } from "../../kv/rows/record.ts";
+import type { StateMoment } from "../../kv/state-view.ts";
 import { BackupEncoder } from "./encoder.ts";
 import type { BackupKey } from "./format.ts";
 

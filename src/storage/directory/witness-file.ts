@@ -6,7 +6,7 @@
 
 import { readFile } from "node:fs/promises";
 import type { BootWitness } from "../../raft/options.ts";
-import type { Start, WitnessRecord } from "../../raft/rollback/witness.ts";
+import type { Start, WitnessRecord } from "../../raft/rollback/record.ts";
 import { errorCode, writeFileDurably } from "../disk/files.ts";
 import { checksum } from "../log/record.ts";
 

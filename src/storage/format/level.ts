@@ -4,7 +4,7 @@
  */
 
 import type { Command, Operation } from "../../kv/command.ts";
-import type { SettingSpace } from "../../kv/setting.ts";
+import type { SettingSpace } from "../../kv/rows/keys.ts";
 
 /**
  * The highest. Level 1 is what version 0.1 reads; level 2 has what nodes remember of each other

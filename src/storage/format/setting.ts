@@ -5,8 +5,8 @@
 
 import type { CborWriter } from "../../base/cbor/cbor-writer.ts";
 import { settingNameBytesMax, settingValueBytesMax } from "../../kv/limits.ts";
-import { settingSpaceCodes } from "../../kv/rows/keys.ts";
-import { type SettingChange, settingSpaces } from "../../kv/setting.ts";
+import { settingSpaceCodes, settingSpaces } from "../../kv/rows/keys.ts";
+import type { SettingChange } from "../../kv/setting.ts";
 import { CommandFormatError, type CommandReader } from "./command-reader.ts";
 
 /** Beyond these codes, it is the place in the log of the one document that is meant. */

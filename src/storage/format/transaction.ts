@@ -6,10 +6,10 @@
 
 import type { CborWriter } from "../../base/cbor/cbor-writer.ts";
 import { comparesMax, operationsMax, rangeLimitMax } from "../../kv/limits.ts";
+import type { KeyRange } from "../../kv/rows/keys.ts";
 import {
   type Compare,
   compareOperators,
-  type KeyRange,
   numberTargets,
   sizeOf,
   type Transaction,

@@ -4,8 +4,7 @@
  * store's thread alone; other threads read through a `StateView`.
  */
 
-import type { Row, RowChanges, RowReader, Scan } from "../../kv/rows/row.ts";
-import type { Order } from "../../kv/transaction.ts";
+import type { Order, Row, RowChanges, RowReader, Scan } from "../../kv/rows/row.ts";
 
 export type { Row } from "../../kv/rows/row.ts";
 

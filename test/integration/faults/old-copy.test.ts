@@ -7,7 +7,7 @@ import { freePorts } from "../../../scripts/stage/ports.ts";
 import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
 import { type BalsaNode, type NodeOptions, startNode } from "../../../src/cluster/index.ts";
 import { examine } from "../../../src/cluster/offline/examine.ts";
-import type { WitnessRecord } from "../../../src/raft/rollback/witness.ts";
+import type { WitnessRecord } from "../../../src/raft/rollback/record.ts";
 import { levelMax } from "../../../src/storage/format/level.ts";
 import { failureOf, until, untilTrue } from "../../support/until.ts";
 

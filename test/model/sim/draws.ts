@@ -6,9 +6,9 @@
 import type { IngressRequest } from "../../../src/actors/ingress/request.ts";
 import type { Condition, Operation } from "../../../src/kv/command.ts";
 import { leaseTtlMsMin } from "../../../src/kv/limits.ts";
+import type { KeyRange } from "../../../src/kv/rows/keys.ts";
 import {
   type Compare,
-  type KeyRange,
   rangeOfPrefix,
   type Transaction,
   type TransactionOperation,

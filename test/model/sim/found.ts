@@ -10,7 +10,8 @@ import { DurableLog } from "../../../src/storage/log/durable-log.ts";
 import { SegmentLog } from "../../../src/storage/log/segments/segment-log.ts";
 import { Watermark } from "../../../src/storage/log/watermark/watermark.ts";
 import { type Cluster, memberOf } from "./cluster.ts";
-import { type Machine, newestLevel } from "./node/machine.ts";
+import { newestLevel } from "./node/machine.ts";
+import type { Machine } from "./node/process.ts";
 
 const founder = "n1";
 const term = 2;

@@ -4,12 +4,12 @@
  */
 
 import type { MemberChange } from "../../../src/actors/ingress/request.ts";
-import type { Requests } from "./clients/clients.ts";
+import type { Requests } from "./clients/requests.ts";
 import { type Cluster, memberOf } from "./cluster.ts";
 import { JointChanges } from "./joint-changes.ts";
 import { DiskFaults } from "./node/disk-faults.ts";
-import { type Machine, newestLevel } from "./node/machine.ts";
-import { actorNames, type SimulatedProcess } from "./node/process.ts";
+import { newestLevel } from "./node/machine.ts";
+import { actorNames, type Machine, type SimulatedProcess } from "./node/process.ts";
 import type { Random } from "./random.ts";
 import type { FaultClass } from "./swarm.ts";
 import type { World } from "./world.ts";

@@ -15,8 +15,7 @@ import { decodeUntrusted, encodePooled } from "../../../src/base/cbor/codec.ts";
 import { levelOf } from "../../../src/raft/members/configuration.ts";
 import { isRoutine } from "../../../src/raft/replication/routine.ts";
 import { emptyConfiguration } from "../../../src/raft/types.ts";
-import type { Machine } from "./node/machine.ts";
-import type { SimulatedProcess } from "./node/process.ts";
+import type { Machine, SimulatedProcess } from "./node/process.ts";
 import type { Random } from "./random.ts";
 import type { World } from "./world.ts";
 

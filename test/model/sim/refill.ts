@@ -5,9 +5,9 @@
  */
 
 import type { MemberChange } from "../../../src/actors/ingress/request.ts";
-import type { Requests } from "./clients/clients.ts";
+import type { Requests } from "./clients/requests.ts";
 import { type Cluster, memberOf } from "./cluster.ts";
-import type { Machine } from "./node/machine.ts";
+import type { Machine } from "./node/process.ts";
 
 const timeoutMs = 5_000;
 const pollUs = 500_000;

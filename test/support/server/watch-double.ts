@@ -5,11 +5,11 @@
  */
 
 import { afterRevision } from "../../../src/kv/rows/keys.ts";
+import type { KeyRecord } from "../../../src/kv/rows/record.ts";
 import {
   type ChangesAsk,
   type ChangesRead,
   type KeyChange,
-  type KeyRecord,
   MomentClosedError,
   type StateMoment,
   type StateView,

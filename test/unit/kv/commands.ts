@@ -7,11 +7,11 @@ import fc from "fast-check";
 import { encode } from "../../../src/base/cbor/codec.ts";
 import type { Command, Condition, Idempotency, Operation, Principal, SessionPlace } from "../../../src/kv/command.ts";
 import type { MachineEntry } from "../../../src/kv/machine/machine.ts";
+import type { KeyRange } from "../../../src/kv/rows/keys.ts";
 import { tokenToWire } from "../../../src/kv/token.ts";
 import {
   type Compare,
   compareOperators,
-  type KeyRange,
   numberTargets,
   type Transaction,
   type TransactionOperation,

@@ -6,7 +6,8 @@
 import type { Command, Condition, Operation } from "../../../src/kv/command.ts";
 import { type MachineLimits, machineLimits } from "../../../src/kv/limits.ts";
 import type { MachineEntry } from "../../../src/kv/machine/machine.ts";
-import type { Compare, KeyRange, Transaction, TransactionOperation } from "../../../src/kv/transaction.ts";
+import type { KeyRange } from "../../../src/kv/rows/keys.ts";
+import type { Compare, Transaction, TransactionOperation } from "../../../src/kv/transaction.ts";
 import { WriteSessionModel } from "./write-session-model.ts";
 
 export interface ModelRecord {

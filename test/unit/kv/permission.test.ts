@@ -2,7 +2,7 @@ import { expect } from "chai";
 import fc from "fast-check";
 import { describe, it } from "mocha";
 import { isAllowed, outside, type Rights } from "../../../src/kv/permission.ts";
-import type { KeyRange } from "../../../src/kv/transaction.ts";
+import type { KeyRange } from "../../../src/kv/rows/keys.ts";
 
 /** All strings of three letters up to length 3, in order, with the ends of the alphabet among them. */
 const letters = [0x00, 0x61, 0xff];

@@ -3,8 +3,8 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { machineLimits } from "../../../src/kv/limits.ts";
 import type { Result } from "../../../src/kv/result.ts";
-import { rowPrefixes } from "../../../src/kv/rows/keys.ts";
-import { readSettings, type SettingSpace } from "../../../src/kv/setting.ts";
+import { rowPrefixes, type SettingSpace } from "../../../src/kv/rows/keys.ts";
+import { readSettings } from "../../../src/kv/setting.ts";
 import { bytes, command, Rows, text } from "./support.ts";
 
 function change(rows: Rows, name: string, value: string | null, space: SettingSpace = "caches"): Result | undefined {

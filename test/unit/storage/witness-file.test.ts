@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import type { WitnessRecord } from "../../../src/raft/rollback/witness.ts";
+import type { WitnessRecord } from "../../../src/raft/rollback/record.ts";
 import { WitnessFile } from "../../../src/storage/directory/witness-file.ts";
 
 const record: WitnessRecord = {

@@ -21,22 +21,6 @@ import type { RaftActorState } from "../state.ts";
 const repeatTicks = 10;
 const forgetTicks = 3 * repeatTicks;
 
-export interface Space {
-  own: Room;
-  /** The last word of each other node, while it says anything. */
-  readonly heard: Map<NodeId, { readonly notice: SpaceNotice; ticksLeft: number }>;
-  /** What ingress was told last. */
-  shown: SpaceChanged;
-  /** To whom this node has said who is short, and how long ago; null while nobody is. */
-  said: string | null;
-  ticksSinceSaid: number;
-}
-
-export function createSpace(): Space {
-  const shown: SpaceChanged = { kind: "spaceChanged", refusing: false, short: [] };
-  return { own: "ample", heard: new Map(), shown, said: null, ticksSinceSaid: 0 };
-}
-
 export function onOwnRoom(state: RaftActorState, room: Room, effects: RaftActorEffects): void {
   state.space.own = room;
   refreshSpace(state, effects);

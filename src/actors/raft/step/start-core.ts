@@ -4,7 +4,7 @@
  */
 
 import { bootstrap } from "../../../raft/members/bootstrap.ts";
-import { createRaft } from "../../../raft/state.ts";
+import { createRaft } from "../../../raft/start.ts";
 import { bootFrom, isPristine } from "../boot.ts";
 import type { RaftActorEffects } from "../input.ts";
 import type { RaftActorState } from "../state.ts";

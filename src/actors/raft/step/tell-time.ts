@@ -6,17 +6,9 @@
 import { clusterTime } from "../../../raft/replication/append-own.ts";
 import type { RaftState } from "../../../raft/state.ts";
 import { statusOf } from "../../../raft/status.ts";
-import type { ClusterTime, Term } from "../../../raft/types.ts";
+import type { ClusterTime } from "../../../raft/types.ts";
 import type { RaftActorEffects, Seen } from "../input.ts";
 import type { RaftActorState } from "../state.ts";
-
-/** How stamps stood to this node's clock when they ended: the least since its term began. */
-export interface StampEnds {
-  readonly term: Term;
-  readonly leastOffsetMs: number;
-  /** Ticks since the store was told. */
-  readonly untoldTicks: number;
-}
 
 /** Without leases, only what is old in the history goes with time, and that is in no hurry. */
 const idleTicks = 10;

@@ -6,8 +6,7 @@
 
 import { CodecError } from "../../../base/cbor/codec-error.ts";
 import type { WitnessMessage, WitnessNotice, WitnessRequest, WitnessResponse } from "../../../raft/message.ts";
-import type { History } from "../../../raft/rollback/history.ts";
-import type { Start } from "../../../raft/rollback/witness.ts";
+import type { History, Start } from "../../../raft/rollback/record.ts";
 import { membersMax } from "../../../storage/format/configuration.ts";
 import { booleanOf, incarnationOf, listOf, nodeIdOf, tupleOf, wholeOf } from "../../../storage/format/field.ts";
 

@@ -13,7 +13,8 @@ import { printFields } from "../backup/backup-print.ts";
 import { confirm, terminalOf } from "../io/confirm.ts";
 import { outputOf, tell, textFlag } from "../io/open-client.ts";
 import { existing, filesOf, hostsIn, type PairFiles, readAuthority, writePair } from "./cert-files.ts";
-import type { CertCommandName } from "./cert-program.ts";
+
+export type CertCommandName = "init" | "node" | "client";
 
 /** By these a node is reached from its own machine. */
 const ownHosts = ["localhost", "127.0.0.1", "::1"];

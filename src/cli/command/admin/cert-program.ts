@@ -5,8 +5,7 @@
 
 import { type Command, Option } from "commander";
 import { outputOption, yesOption } from "../args/option.ts";
-
-export type CertCommandName = "init" | "node" | "client";
+import type { CertCommandName } from "./cert-command.ts";
 
 const initHelp = `
 Writes ca.crt, which every node and client needs, and ca.key, which signs. Whoever has ca.key can make certificates that

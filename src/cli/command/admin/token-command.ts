@@ -9,7 +9,8 @@ import { type Flags, UsageError } from "../args/resolve.ts";
 import { outputOf, tell, withClient } from "../io/open-client.ts";
 import { prefixWarning } from "../io/prefix-warning.ts";
 import { printDone, printRows } from "../io/print.ts";
-import type { TokenCommandName } from "./token-program.ts";
+
+export type TokenCommandName = "create" | "list" | "revoke";
 
 /** Gives the exit code. Throws a UsageError for wrong usage. */
 export async function runTokenCommand(name: TokenCommandName, token: string, flags: Flags): Promise<number> {

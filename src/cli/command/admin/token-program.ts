@@ -6,8 +6,7 @@
 import { type Command, Option } from "commander";
 import { addSettings, outputOption } from "../args/option.ts";
 import { clientSettings } from "../args/settings.ts";
-
-export type TokenCommandName = "create" | "list" | "revoke";
+import type { TokenCommandName } from "./token-command.ts";
 
 const createHelp = `
 Prints the token, and nothing else, on stdout. It is said this once: the cluster keeps only a hash of it.

@@ -6,8 +6,7 @@
 import { type Command, Option } from "commander";
 import { addSettings, levelOption, outputOption } from "../args/option.ts";
 import { accessSettings, clientSettings, restoreSettings } from "../args/settings.ts";
-
-export type SnapshotCommandName = "save" | "inspect" | "restore";
+import type { SnapshotCommandName } from "./snapshot-command.ts";
 
 const saveHelp = `
 The file holds all keys and leases as of one revision, while writes go on. It is verified before it gets its name, and only

@@ -18,9 +18,10 @@ import { restoreSettings } from "../args/settings.ts";
 import { levelOf, outputOf, type Progress, tell, textFlag, untilInterrupted, withClient } from "../io/open-client.ts";
 import { StdoutFailure } from "../io/stdout.ts";
 import { fieldsOf, lineOf, printFields, showShare, sizeOf } from "./backup-print.ts";
-import type { SnapshotCommandName } from "./backup-program.ts";
 import { backupInputOf, isStdout, withBackupTarget, withRereadableBackup } from "./backup-stream.ts";
 import { restoreInto } from "./restore-into.ts";
+
+export type SnapshotCommandName = "save" | "inspect" | "restore";
 
 const clockSkewMsMax = 60_000;
 

@@ -3,7 +3,7 @@
  * Completion for bash, 3.2 and later, without the package bash-completion.
  */
 
-import type { CompletedCommand, CompletedOption } from "./completion.ts";
+import type { CompletedCommand, CompletedOption } from "./command-tree.ts";
 
 /** Where nothing is completed, `-o default` completes the names of files. */
 export function bashScript(commands: readonly CompletedCommand[]): string {

@@ -7,31 +7,11 @@ import type { Command, Option } from "commander";
 import { flagOf } from "../args/setting.ts";
 import { everySetting } from "../args/settings.ts";
 import { bashScript } from "./bash.ts";
+import type { CompletedCommand, CompletedOption } from "./command-tree.ts";
 import { fishScript } from "./fish.ts";
 import { zshScript } from "./zsh.ts";
 
 export type Shell = "bash" | "zsh" | "fish";
-
-export interface CompletedCommand {
-  /** As it is typed after `balsa`: `lease grant`; empty for `balsa` itself. */
-  readonly path: string;
-  readonly description: string;
-  readonly options: readonly CompletedOption[];
-  /** The commands below it, or the values that its argument may have. */
-  readonly commands: readonly { readonly name: string; readonly description: string }[];
-  /** Whether a command to run may follow `--`. */
-  readonly runs: boolean;
-}
-
-export interface CompletedOption {
-  readonly long: string;
-  readonly short: string | undefined;
-  readonly description: string;
-  readonly takesValue: boolean;
-  readonly choices: readonly string[];
-  /** Whether its value is a file or a directory. */
-  readonly isPath: boolean;
-}
 
 const scripts: Readonly<Record<Shell, (commands: readonly CompletedCommand[]) => string>> = {
   bash: bashScript,

@@ -3,7 +3,7 @@
  * Completion for fish, 3.0 and later, with descriptions.
  */
 
-import type { CompletedCommand, CompletedOption } from "./completion.ts";
+import type { CompletedCommand, CompletedOption } from "./command-tree.ts";
 
 export function fishScript(commands: readonly CompletedCommand[]): string {
   const valued = commands.flatMap(({ options }) => options.filter(({ takesValue }) => takesValue));

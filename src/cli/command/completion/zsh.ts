@@ -3,7 +3,7 @@
  * Completion for zsh, with descriptions.
  */
 
-import type { CompletedCommand, CompletedOption } from "./completion.ts";
+import type { CompletedCommand, CompletedOption } from "./command-tree.ts";
 
 export function zshScript(commands: readonly CompletedCommand[]): string {
   const valued = commands.flatMap(({ options }) => options.filter(({ takesValue }) => takesValue));

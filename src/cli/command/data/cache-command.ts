@@ -8,7 +8,8 @@ import type { CacheGroupOptions, CacheGroupStatus, CacheSource } from "../../../
 import { type Flags, parseBytes, UsageError } from "../args/resolve.ts";
 import { outputOf, textFlag, withClient } from "../io/open-client.ts";
 import { type OutputFormat, print, printDone, printJson, printTable } from "../io/print.ts";
-import type { CacheCommandName } from "./cache-program.ts";
+
+export type CacheCommandName = "list" | "show" | "put" | "remove" | "get" | "forget";
 
 const counters = ["hits", "misses", "loads", "evictions", "entries", "bytes"] as const;
 

@@ -6,9 +6,8 @@
 import { type Command, Option } from "commander";
 import { addSettings, outputOption } from "../args/option.ts";
 import { clientSettings } from "../args/settings.ts";
+import type { CacheCommandName } from "./cache-command.ts";
 import type { Run } from "./run-program.ts";
-
-export type CacheCommandName = "list" | "show" | "put" | "remove" | "get" | "forget";
 
 interface Shape {
   readonly usage: string;

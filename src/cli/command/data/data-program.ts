@@ -7,6 +7,7 @@ import { type Command, Option } from "commander";
 import { addSettings, durationOf, levelOption, limitOf, outputOption, revisionOf, yesOption } from "../args/option.ts";
 import { clientSettings } from "../args/settings.ts";
 import type { DataCommandName } from "./data-command.ts";
+import type { LeaseCommandName } from "./lease-command.ts";
 
 interface Shape {
   readonly usage: string;
@@ -80,8 +81,6 @@ const shapes: Readonly<Record<DataCommandName, Shape>> = {
     example: "balsa status -o table",
   },
 };
-
-export type LeaseCommandName = "grant" | "keepalive" | "list" | "get" | "revoke";
 
 const leaseShapes: Readonly<Record<LeaseCommandName, Shape>> = {
   grant: {

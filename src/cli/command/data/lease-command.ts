@@ -16,7 +16,8 @@ import { isMany, mayGoOn, promptOf } from "../io/confirm.ts";
 import { complain, outputOf, type Progress, untilInterrupted, withClient } from "../io/open-client.ts";
 import { printDone } from "../io/print.ts";
 import { printGranted, printKept, printLeases } from "../io/print-items.ts";
-import type { LeaseCommandName } from "./data-program.ts";
+
+export type LeaseCommandName = "grant" | "keepalive" | "list" | "get" | "revoke";
 
 /** Asked for so often within its TTL. */
 const keepAlivesPerTtl = 4;

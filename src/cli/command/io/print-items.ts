@@ -4,8 +4,9 @@
  */
 
 import type { Change } from "../../../client/api/change.ts";
+import type { GrantedLease } from "../../../client/api/held-lease.ts";
 import type { Item, KeyHead } from "../../../client/api/item.ts";
-import type { GrantedLease, Lease } from "../../../client/api/leases.ts";
+import type { Lease } from "../../../client/api/leases.ts";
 import type { JsonObject } from "../../../client/call/response.ts";
 import { jsonField } from "../../../client/support/bytes.ts";
 import { cellOfBytes, type OutputFormat, print, printJson, printTable } from "./print.ts";

@@ -8,8 +8,8 @@
  */
 
 import { createHash } from "node:crypto";
-import { readWhole, viewOf, writeWhole } from "../../../kv/rows/keys.ts";
-import type { KeyRange, Order } from "../../../kv/transaction.ts";
+import { type KeyRange, readWhole, viewOf, writeWhole } from "../../../kv/rows/keys.ts";
+import type { Order } from "../../../kv/rows/row.ts";
 import { bad } from "../../parse/fields.ts";
 
 /** What is listed. */

@@ -5,8 +5,9 @@
 
 import type { ByteBudget } from "../../../base/async/byte-budget.ts";
 import { Turnstile } from "../../../base/async/semaphore.ts";
-import type { KeyItem, RangeCursor } from "../../../kv/state-view.ts";
-import { successorOf } from "../../../kv/transaction.ts";
+import { successorOf } from "../../../kv/rows/keys.ts";
+import type { KeyItem } from "../../../kv/rows/record.ts";
+import type { RangeCursor } from "../../../kv/state-view.ts";
 import { bad } from "../../parse/fields.ts";
 import { itemText } from "../../parse/item-json.ts";
 import {

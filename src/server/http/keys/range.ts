@@ -3,8 +3,8 @@
  * Ranges of keys as requests name them: by a prefix, or by where they start and end.
  */
 
-import { compareBytes } from "../../../kv/rows/keys.ts";
-import { type KeyRange, rangeOfPrefix } from "../../../kv/transaction.ts";
+import { compareBytes, type KeyRange } from "../../../kv/rows/keys.ts";
+import { rangeOfPrefix } from "../../../kv/transaction.ts";
 import { bad, checkedKey, type Fields } from "../../parse/fields.ts";
 
 /** Of queries and of JSON objects alike. */

@@ -3,7 +3,8 @@
  * Answers to reads of a key: the value or a part of it, the record in JSON, or that the client has it already.
  */
 
-import type { KeyRead, KeyRecord } from "../../../kv/state-view.ts";
+import type { KeyRecord } from "../../../kv/rows/record.ts";
+import type { KeyRead } from "../../../kv/state-view.ts";
 import { itemObject } from "../../parse/item-json.ts";
 import { momentHeaders } from "../../service/reads.ts";
 import type { Exchange } from "../exchange/exchange.ts";

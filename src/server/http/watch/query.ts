@@ -4,8 +4,8 @@
  */
 
 import type { IncomingHttpHeaders } from "node:http";
-import { afterRevision, type ChangePosition } from "../../../kv/rows/keys.ts";
-import { isEmptyRange, type KeyRange, successorOf } from "../../../kv/transaction.ts";
+import { afterRevision, type ChangePosition, type KeyRange, successorOf } from "../../../kv/rows/keys.ts";
+import { isEmptyRange } from "../../../kv/transaction.ts";
 import { parseDurationMs } from "../../parse/duration.ts";
 import { bad, Fields } from "../../parse/fields.ts";
 import { parseFlag, parseQuery, parseRevision, type QueryParameters } from "../exchange/query.ts";

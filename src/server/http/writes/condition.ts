@@ -8,7 +8,8 @@ import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import type { Condition, Operation } from "../../../kv/command.ts";
 import { comparesMax } from "../../../kv/limits.ts";
 import type { Result } from "../../../kv/result.ts";
-import { type Compare, successorOf, type TransactionOperation } from "../../../kv/transaction.ts";
+import { successorOf } from "../../../kv/rows/keys.ts";
+import type { Compare, TransactionOperation } from "../../../kv/transaction.ts";
 import { isAnyTag, revisionsIn } from "../keys/entity-tag.ts";
 
 /** A command's condition names one revision at most; more of them are compared by a transaction. */

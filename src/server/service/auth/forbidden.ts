@@ -8,8 +8,8 @@ import { isUtf8 } from "node:buffer";
 import { quoted } from "../../../base/errors/secret.ts";
 import type { Operation } from "../../../kv/command.ts";
 import { type Asked, isAllowed, type Rights, rangeOfKey } from "../../../kv/permission.ts";
-import { compareBytes } from "../../../kv/rows/keys.ts";
-import { type KeyRange, rangeOfPrefix, type Transaction, type TransactionOperation } from "../../../kv/transaction.ts";
+import { compareBytes, type KeyRange } from "../../../kv/rows/keys.ts";
+import { rangeOfPrefix, type Transaction, type TransactionOperation } from "../../../kv/transaction.ts";
 import type { Grant } from "./token-table.ts";
 
 const keyCharsMax = 200;

@@ -4,8 +4,8 @@
  * node knows how far the ranges below it reach.
  */
 
-import { compareBytes } from "../../../kv/rows/keys.ts";
-import { isInRange, type KeyRange } from "../../../kv/transaction.ts";
+import { compareBytes, type KeyRange } from "../../../kv/rows/keys.ts";
+import { isInRange } from "../../../kv/transaction.ts";
 
 interface Node<Value> {
   readonly range: KeyRange;

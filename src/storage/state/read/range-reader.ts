@@ -6,8 +6,8 @@
 import { crc32 } from "node:zlib";
 import { itemOf } from "../../../kv/machine/transaction-run.ts";
 import { currentScan, keyOfCurrent } from "../../../kv/rows/keys.ts";
-import { type CurrentRecord, decodeRecord } from "../../../kv/rows/record.ts";
-import type { KeyItem, RangeCursor, RangeQuery, RangeStep, StepBounds } from "../../../kv/state-view.ts";
+import { type CurrentRecord, decodeRecord, type KeyItem } from "../../../kv/rows/record.ts";
+import type { RangeCursor, RangeQuery, RangeStep, StepBounds } from "../../../kv/state-view.ts";
 import { isEmptyRange } from "../../../kv/transaction.ts";
 import type { Row, RowCursor, RowMoment } from "../state-storage.ts";
 import { verified, verifiedNow } from "../verify/verified.ts";

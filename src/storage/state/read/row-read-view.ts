@@ -14,6 +14,7 @@ import {
   attachmentScan,
   currentKey,
   currentScan,
+  type KeyRange,
   keyOfAttachment,
   keyOfCurrent,
   leaseKey,
@@ -21,17 +22,17 @@ import {
   numberOfKey,
   rangeOf,
   rowPrefixes,
+  successorOf,
 } from "../../../kv/rows/keys.ts";
 import { decodeMeta, emptyMeta, type StateMeta } from "../../../kv/rows/meta.ts";
 import { ReadAhead } from "../../../kv/rows/read-ahead.ts";
-import { type CurrentRecord, decodeRecord, type ValueRecord } from "../../../kv/rows/record.ts";
-import type { Scan } from "../../../kv/rows/row.ts";
+import { type CurrentRecord, decodeRecord, type KeyRecord, type ValueRecord } from "../../../kv/rows/record.ts";
+import type { Order, Scan } from "../../../kv/rows/row.ts";
 import { itemsPerStep } from "../../../kv/rows/steps.ts";
 import { readSettings, type Setting } from "../../../kv/setting.ts";
 import type {
   ChangesAsk,
   ChangesRead,
-  KeyRecord,
   Lease,
   LeaseKeysAsk,
   RangeCursor,
@@ -39,7 +40,7 @@ import type {
   RevisionAvailability,
   StateMoment,
 } from "../../../kv/state-view.ts";
-import { isEmptyRange, type KeyRange, type Order, successorOf, type Transaction } from "../../../kv/transaction.ts";
+import { isEmptyRange, type Transaction } from "../../../kv/transaction.ts";
 import type { Row, RowMoment } from "../state-storage.ts";
 import { verified, verifiedNow } from "../verify/verified.ts";
 import { readChanges } from "./changes-reader.ts";

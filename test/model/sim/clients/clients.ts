@@ -6,133 +6,18 @@
 
 import type { IngressRequest, Outcome } from "../../../../src/actors/ingress/request.ts";
 import type { Operation } from "../../../../src/kv/command.ts";
-import { NumberedTicket } from "../../../support/numbered-tickets.ts";
-import { type Cluster, originOf } from "../cluster.ts";
+import type { Cluster } from "../cluster.ts";
 import { Draws } from "../draws.ts";
 import type { SimulatedProcess } from "../node/process.ts";
 import type { Random } from "../random.ts";
-import type { Asked } from "../watch/client-watch.ts";
 import type { World } from "../world.ts";
 import { type AskOnce, KeyedWrite, keyOf } from "./keyed-clients.ts";
 import { type Ask, LeaseHolder } from "./lease-clients.ts";
 import { Look } from "./look-clients.ts";
+import { Requests } from "./requests.ts";
 import { grantAt, type Secret, SimulatedTokens, unauthenticated, withGrant } from "./token-clients.ts";
 import { Watch } from "./watch-clients.ts";
 import { type NumberedName, SimulatedSessions } from "./write-sessions.ts";
-
-interface Pending {
-  readonly ticket: NumberedTicket;
-  readonly asked: Asked;
-  /** Null when the process that was asked is gone, or the client is. */
-  readonly onSettled: (outcome: Outcome | null) => void;
-  /** By the clock of the machine that was asked: nobody else's tells it when to give up. */
-  readonly deadlineMs: number;
-}
-
-/** What is asked of nodes and not answered yet. */
-export class Requests {
-  readonly #cluster: Cluster;
-  readonly #world: World;
-  readonly #pending = new Map<SimulatedProcess, Map<number, Pending>>();
-  readonly #cancelled = new Map<SimulatedProcess, Set<number>>();
-  #lastId = 0;
-  /** Nothing more is to be asked. */
-  isClosed = false;
-
-  constructor(cluster: Cluster) {
-    this.#cluster = cluster;
-    this.#world = cluster.world;
-    cluster.onAnswer = (process, requestId, outcome) => this.#onAnswer(process, requestId, outcome);
-    cluster.onEnded = (process) => this.#onEnded(process);
-  }
-
-  get waiting(): number {
-    let waiting = 0;
-    for (const requests of this.#pending.values()) waiting += requests.size;
-    return waiting;
-  }
-
-  /** What should have been answered that long ago, by its kind. */
-  overdue(byMs: number): string[] {
-    const overdue: string[] = [];
-    for (const [{ id, machine }, requests] of this.#pending) {
-      for (const { asked, deadlineMs } of requests.values()) {
-        if (deadlineMs + byMs < machine.nowMs()) overdue.push(`${asked.request.kind} at ${id}`);
-      }
-    }
-    return overdue;
-  }
-
-  ask(
-    process: SimulatedProcess,
-    request: IngressRequest,
-    { key, timeoutMs, floor }: { readonly key: Uint8Array | null; readonly timeoutMs: number; readonly floor?: number },
-    onSettled: (outcome: Outcome | null) => void,
-  ): number {
-    this.#lastId += 1;
-    const requestId = this.#lastId;
-    const { machine, id } = process;
-    const isLeader = process.raft.core?.role === "leader";
-    const { clientWatch, ledger } = this.#cluster;
-    const asked: Asked = {
-      request,
-      key,
-      node: id,
-      origin: originOf(machine),
-      floor: floor ?? clientWatch.acknowledged,
-      configurations: ledger.configurations.length,
-      isLeader,
-      settings: process.ingress.settings,
-    };
-    this.#world.trace.note(`ask ${request.kind}`, id, "request", requestId);
-    const requests = this.#pending.get(process) ?? new Map<number, Pending>();
-    this.#pending.set(process, requests);
-    const deadlineMs = machine.nowMs() + timeoutMs;
-    const ticket = new NumberedTicket(requestId);
-    requests.set(requestId, { ticket, asked, onSettled, deadlineMs });
-    process.ingressMailbox.push({ kind: "request", ticket, request, deadlineMs });
-    return requestId;
-  }
-
-  /** The client is gone: an answer may or may not come any more. */
-  cancel(process: SimulatedProcess, requestId: number): void {
-    const pending = this.#pending.get(process)?.get(requestId);
-    if (pending === undefined) return;
-    this.#pending.get(process)?.delete(requestId);
-    const cancelled = this.#cancelled.get(process) ?? new Set<number>();
-    this.#cancelled.set(process, cancelled);
-    cancelled.add(requestId);
-    process.ingressMailbox.push({ kind: "cancelled", ticket: pending.ticket });
-    pending.onSettled(null);
-  }
-
-  #onAnswer(process: SimulatedProcess, requestId: number, outcome: Outcome): void {
-    const pending = this.#pending.get(process)?.get(requestId);
-    if (pending === undefined) {
-      const wasCancelled = this.#cancelled.get(process)?.delete(requestId) ?? false;
-      this.#world.check(
-        wasCancelled,
-        "Every request is answered once",
-        () => `${process.id} answers ${requestId} again`,
-      );
-      return;
-    }
-    this.#pending.get(process)?.delete(requestId);
-    const { asked } = pending;
-    this.#cluster.clientWatch.onAnswer(asked, outcome, () => {
-      if (process.view === null || asked.key === null) throw new Error("a state is open when it is called readable");
-      return process.view.read(asked.key);
-    });
-    pending.onSettled(outcome);
-  }
-
-  #onEnded(process: SimulatedProcess): void {
-    const requests = this.#pending.get(process);
-    this.#pending.delete(process);
-    this.#cancelled.delete(process);
-    for (const { onSettled } of requests?.values() ?? []) onSettled(null);
-  }
-}
 
 export class Clients {
   readonly #cluster: Cluster;

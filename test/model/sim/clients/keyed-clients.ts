@@ -14,7 +14,7 @@ import type { Cluster } from "../cluster.ts";
 import type { Draws } from "../draws.ts";
 import type { SimulatedProcess } from "../node/process.ts";
 import type { Random } from "../random.ts";
-import type { Requests } from "./clients.ts";
+import type { Requests } from "./requests.ts";
 
 const attemptsMax = 6;
 /** Judged anew with each attempt: a token may be revoked, or a lease be given other keys. */

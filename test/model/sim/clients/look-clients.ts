@@ -5,7 +5,8 @@
  */
 
 import type { IngressRequest, Outcome } from "../../../../src/actors/ingress/request.ts";
-import type { KeyItem, RangeQuery, StateMoment } from "../../../../src/kv/state-view.ts";
+import type { KeyItem } from "../../../../src/kv/rows/record.ts";
+import type { RangeQuery, StateMoment } from "../../../../src/kv/state-view.ts";
 import { within } from "../../../unit/kv/model.ts";
 import { plain } from "../../../unit/kv/plain.ts";
 import type { Cluster } from "../cluster.ts";

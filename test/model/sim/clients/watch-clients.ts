@@ -4,9 +4,9 @@
  * Every change comes once, in order, whole, wherever the watch goes on.
  */
 
-import { afterRevision, type ChangePosition } from "../../../../src/kv/rows/keys.ts";
+import { afterRevision, type ChangePosition, type KeyRange } from "../../../../src/kv/rows/keys.ts";
 import type { ChangesRead, KeyChange } from "../../../../src/kv/state-view.ts";
-import { isInRange, type KeyRange, rangeOfPrefix } from "../../../../src/kv/transaction.ts";
+import { isInRange, rangeOfPrefix } from "../../../../src/kv/transaction.ts";
 import { readAfter } from "../../../../src/server/service/watch/step.ts";
 import { isAbove, isEnd } from "../../../../src/server/service/watch/watcher.ts";
 import type { ModelChange } from "../../../unit/kv/model.ts";
@@ -16,7 +16,7 @@ import type { Draws } from "../draws.ts";
 import type { SimulatedProcess } from "../node/process.ts";
 import type { Random } from "../random.ts";
 import { isSame, toldOf } from "../watch/same.ts";
-import type { Requests } from "./clients.ts";
+import type { Requests } from "./requests.ts";
 
 const invariant = "A watch misses nothing and repeats nothing";
 const prefixes = ["", "key", "key0", "held"] as const;

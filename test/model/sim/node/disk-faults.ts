@@ -11,7 +11,8 @@ import type { Random } from "../random.ts";
 import type { FaultClass } from "../swarm.ts";
 import { isQuorum } from "../watch/quorum.ts";
 import type { World } from "../world.ts";
-import type { DiskImage, Machine } from "./machine.ts";
+import type { DiskImage } from "./machine.ts";
+import type { Machine } from "./process.ts";
 
 export class DiskFaults {
   readonly #cluster: Cluster;

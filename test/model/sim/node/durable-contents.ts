@@ -3,7 +3,7 @@
  * What a log says as far as it is on disk whatever happens, followed write by write for those who watch.
  */
 
-import type { Reach } from "../../../../src/raft/rollback/witness.ts";
+import type { Reach } from "../../../../src/raft/rollback/record.ts";
 import type { HardState } from "../../../../src/raft/types.ts";
 import { openRecord } from "../../../../src/storage/log/record.ts";
 import {

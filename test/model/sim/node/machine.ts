@@ -4,13 +4,12 @@
  */
 
 import type { Identity } from "../../../../src/actors/protocol/config.ts";
-import type { Reach } from "../../../../src/raft/rollback/witness.ts";
+import type { Reach } from "../../../../src/raft/rollback/record.ts";
 import type { Configuration } from "../../../../src/raft/types.ts";
 import { levelMax } from "../../../../src/storage/format/level.ts";
 import type { World } from "../world.ts";
 import { SimulatedDisk } from "./disk.ts";
 import { LogDisk, SimulatedSlotFile } from "./log-disk.ts";
-import type { SimulatedProcess } from "./process.ts";
 import { StateDisk } from "./state-disk.ts";
 import { WitnessDisk } from "./witness-disk.ts";
 
@@ -28,7 +27,7 @@ export interface DiskImage {
   readonly putBack: () => void;
 }
 
-export class Machine {
+export class Hardware {
   /** Names the machine: its node's id, and for a later data directory under that id a number behind it (`n3.2`). */
   readonly id: string;
   readonly nodeId: string;
@@ -40,7 +39,6 @@ export class Machine {
   readonly witness: WitnessDisk;
   /** Whether it founds a cluster when its log is empty. */
   readonly founds: boolean;
-  process: SimulatedProcess | null = null;
   /** Of the release that its next process is. */
   levelMax: number;
   /** Whether the cluster's level was raised in its log, so that it cannot go back to the older release. */

@@ -25,7 +25,7 @@ import { momentOf } from "../moment.ts";
 import type { Random } from "../random.ts";
 import type { World } from "../world.ts";
 import { LogPart } from "./log-part.ts";
-import type { Machine } from "./machine.ts";
+import { Hardware } from "./machine.ts";
 import { type Life, Mailbox, SimulatedEdge } from "./mailbox.ts";
 import { StorePart } from "./store-part.ts";
 
@@ -52,6 +52,11 @@ export const actorNames = ["ingress", "raft", "log", "store"] as const;
 
 /** A board cell shows what it held that many microseconds ago at most. */
 const boardLagUsMax = 20_000;
+
+/** A machine and the process that currently runs on it. */
+export class Machine extends Hardware {
+  process: SimulatedProcess | null = null;
+}
 
 export class SimulatedProcess implements Life {
   /** Its machine's. */

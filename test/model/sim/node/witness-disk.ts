@@ -3,7 +3,7 @@
  * What a simulated node remembers of the others, on its disk: replaced whole, or not at all.
  */
 
-import type { WitnessRecord } from "../../../../src/raft/rollback/witness.ts";
+import type { WitnessRecord } from "../../../../src/raft/rollback/record.ts";
 import type { WitnessStorage } from "../../../../src/storage/directory/witness-file.ts";
 import type { SimulatedDisk } from "./disk.ts";
 

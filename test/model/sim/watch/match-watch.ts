@@ -5,8 +5,7 @@
 
 import type { Progress } from "../../../../src/raft/replication/progress.ts";
 import type { RaftState } from "../../../../src/raft/state.ts";
-import type { Machine } from "../node/machine.ts";
-import type { SimulatedProcess } from "../node/process.ts";
+import type { Machine, SimulatedProcess } from "../node/process.ts";
 import type { World } from "../world.ts";
 
 /** Of one member; `start` is the one for which the leader last counted anew. */

@@ -14,8 +14,7 @@ import { inflightMessages } from "../../../../src/raft/replication/inflights.ts"
 import { lacksRound } from "../../../../src/raft/replication/thrift.ts";
 import type { RaftState } from "../../../../src/raft/state.ts";
 import type { Configuration, EntryId } from "../../../../src/raft/types.ts";
-import type { Machine } from "../node/machine.ts";
-import type { SimulatedProcess } from "../node/process.ts";
+import type { Machine, SimulatedProcess } from "../node/process.ts";
 import type { World } from "../world.ts";
 import { type Before, bootOf } from "./before.ts";
 import { LagWatch } from "./lag-watch.ts";

@@ -3,7 +3,7 @@
  * What a node gives against what the model says, which has bytes as strings.
  */
 
-import type { KeyRecord } from "../../../../src/kv/state-view.ts";
+import type { KeyRecord } from "../../../../src/kv/rows/record.ts";
 import { words } from "../../../unit/kv/model.ts";
 
 /** Deeply, and nothing more or less on either side. */

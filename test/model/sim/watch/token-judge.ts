@@ -5,8 +5,9 @@
 
 import { decode } from "../../../../src/base/cbor/codec.ts";
 import type { Operation } from "../../../../src/kv/command.ts";
+import type { KeyRange } from "../../../../src/kv/rows/keys.ts";
 import { decodeToken } from "../../../../src/kv/token.ts";
-import { type KeyRange, rangeOfPrefix, type TransactionOperation } from "../../../../src/kv/transaction.ts";
+import { rangeOfPrefix, type TransactionOperation } from "../../../../src/kv/transaction.ts";
 import { type ModelLease, type ModelRecord, words } from "../../../unit/kv/model.ts";
 
 export interface JudgedState {

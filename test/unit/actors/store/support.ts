@@ -5,8 +5,7 @@
 
 import type { RaftToStore } from "../../../../src/actors/protocol/raft-store.ts";
 import type { StoreToIngress } from "../../../../src/actors/protocol/store-ingress.ts";
-import type { ReadPiece } from "../../../../src/actors/store/batch.ts";
-import type { Generation, StoreEffects, StoreInput, StoreTask } from "../../../../src/actors/store/input.ts";
+import type { Generation, ReadPiece, StoreEffects, StoreInput, StoreTask } from "../../../../src/actors/store/input.ts";
 import { createStore, type StoreState } from "../../../../src/actors/store/state.ts";
 import { turn } from "../../../../src/actors/store/step.ts";
 import type { Operation } from "../../../../src/kv/command.ts";

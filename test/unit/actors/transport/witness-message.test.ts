@@ -6,7 +6,7 @@ import {
   witnessToWire,
 } from "../../../../src/actors/transport/wire/witness-message.ts";
 import { CodecError } from "../../../../src/base/cbor/codec-error.ts";
-import type { History } from "../../../../src/raft/rollback/history.ts";
+import type { History } from "../../../../src/raft/rollback/record.ts";
 
 const envelope = { from: "n1", to: "n2", term: 4 };
 const head = [0, "n1", "n2", 4];

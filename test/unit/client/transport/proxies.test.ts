@@ -6,8 +6,9 @@
 import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
 import { BalsaClient } from "../../../../src/client/balsa-client.ts";
+import type { ClientOptions } from "../../../../src/client/check/client-options.ts";
 import { BalsaClient as FetchClient } from "../../../../src/client/fetch-client.ts";
-import type { ClientOptions, StoreClient } from "../../../../src/client/store-client.ts";
+import type { StoreClient } from "../../../../src/client/store-client.ts";
 import { answerJson, type FakeNode, problem, type Respond, startFakeNode } from "../../../support/client/fake-node.ts";
 
 const accept: Respond = ({ method, path }, response) => {

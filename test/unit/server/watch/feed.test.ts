@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { afterRevision } from "../../../../src/kv/rows/keys.ts";
-import { rangeOfPrefix, successorOf } from "../../../../src/kv/transaction.ts";
+import { afterRevision, successorOf } from "../../../../src/kv/rows/keys.ts";
+import { rangeOfPrefix } from "../../../../src/kv/transaction.ts";
 import { encodeProgress } from "../../../../src/server/http/watch/event.ts";
 import type { WatchAsk } from "../../../../src/server/http/watch/query.ts";
 import { Backlogs } from "../../../../src/server/service/watch/backlogs.ts";

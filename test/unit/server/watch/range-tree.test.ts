@@ -1,7 +1,8 @@
 import { expect } from "chai";
 import fc from "fast-check";
 import { describe, it } from "mocha";
-import { isInRange, type KeyRange, rangeOfPrefix } from "../../../../src/kv/transaction.ts";
+import type { KeyRange } from "../../../../src/kv/rows/keys.ts";
+import { isInRange, rangeOfPrefix } from "../../../../src/kv/transaction.ts";
 import { RangeTree } from "../../../../src/server/service/watch/range-tree.ts";
 
 const key = fc.uint8Array({ maxLength: 3, max: 3 });

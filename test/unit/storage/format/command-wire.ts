@@ -7,10 +7,10 @@
 import fc from "fast-check";
 import type { Command, Condition, Idempotency, Operation, SessionPlace } from "../../../../src/kv/command.ts";
 import { comparesMax, operationsMax, sessionNumberMax } from "../../../../src/kv/limits.ts";
+import type { KeyRange } from "../../../../src/kv/rows/keys.ts";
 import {
   type Compare,
   compareOperators,
-  type KeyRange,
   numberTargets,
   sizeOf,
   type Transaction,

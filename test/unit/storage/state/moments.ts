@@ -5,11 +5,11 @@
 
 import { expect } from "chai";
 import type { MachineEntry } from "../../../../src/kv/machine/machine.ts";
-import type { ChangePosition } from "../../../../src/kv/rows/keys.ts";
+import type { ChangePosition, KeyRange } from "../../../../src/kv/rows/keys.ts";
 import { emptyMeta, type StateMeta } from "../../../../src/kv/rows/meta.ts";
+import type { KeyItem } from "../../../../src/kv/rows/record.ts";
 import type { Scan } from "../../../../src/kv/rows/row.ts";
-import { type KeyChange, type KeyItem, type StateMoment } from "../../../../src/kv/state-view.ts";
-import type { KeyRange } from "../../../../src/kv/transaction.ts";
+import type { KeyChange, StateMoment } from "../../../../src/kv/state-view.ts";
 import { LevelRowMoment } from "../../../../src/storage/state/level-row-view.ts";
 import {
   LevelStateStorage,

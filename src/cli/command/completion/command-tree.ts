@@ -1,0 +1,25 @@
+/**
+ * @module
+ * The commands and options from which the completion script of each shell is generated.
+ */
+
+export interface CompletedCommand {
+  /** As it is typed after `balsa`: `lease grant`; empty for `balsa` itself. */
+  readonly path: string;
+  readonly description: string;
+  readonly options: readonly CompletedOption[];
+  /** The commands below it, or the values that its argument may have. */
+  readonly commands: readonly { readonly name: string; readonly description: string }[];
+  /** Whether a command to run may follow `--`. */
+  readonly runs: boolean;
+}
+
+export interface CompletedOption {
+  readonly long: string;
+  readonly short: string | undefined;
+  readonly description: string;
+  readonly takesValue: boolean;
+  readonly choices: readonly string[];
+  /** Whether its value is a file or a directory. */
+  readonly isPath: boolean;
+}
