@@ -3,16 +3,16 @@
  * Reads the changes of a range into a bounded buffer, from whatever node serves them; none missed and none twice.
  */
 
+import { onAbort } from "../../base/async/abort.ts";
+import { pause, startBackgroundTimer } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { isError } from "../../base/errors/caught.ts";
 import { isPassing } from "../call/call.ts";
 import { type ClusterLink, expectStatus, storeRevisionOf } from "../call/cluster-link.ts";
 import type { KnownCluster } from "../call/known-cluster.ts";
-import { onAbort } from "../support/abort.ts";
 import { EventStreamReader, type StreamEvent } from "../support/event-stream.ts";
 import { linesOf } from "../support/lines.ts";
 import { named } from "../support/refusal.ts";
-import { pause, startBackgroundTimer } from "../support/timer.ts";
 import type { OpenAnswer } from "../transport/exchange.ts";
 import { type Change, changeOf } from "./change.ts";
 import { Place } from "./watch-position.ts";

@@ -3,14 +3,14 @@
  * A lease that is kept alive, and says when it can no longer be relied on.
  */
 
+import { onAbort } from "../../base/async/abort.ts";
+import { startBackgroundTimer, type Timer, timerMsMax } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import type { ErrorCode } from "../../base/errors/codes.ts";
 import type { CallOptions } from "../call/call.ts";
-import { onAbort } from "../support/abort.ts";
 import { AwaitedSignal } from "../support/awaited-signal.ts";
 import { withoutCall } from "../support/refusal.ts";
-import { startBackgroundTimer, type Timer, timerMsMax } from "../support/timer.ts";
 
 export interface GrantedLease {
   readonly id: string;

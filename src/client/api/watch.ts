@@ -3,12 +3,12 @@
  * Watches: every change of a key or a range, in order, none missed and none twice, whatever node is asked.
  */
 
+import { holdProgram } from "../../base/async/timer.ts";
 import type { ClusterLink } from "../call/cluster-link.ts";
 import { type KeyRange, queryOf, rangePairs } from "../call/range.ts";
 import { checkWatchOptions, type WatchOptions } from "../check/call-options.ts";
 import { checkWatched } from "../check/range.ts";
 import { type KeyLike, queryPair } from "../support/bytes.ts";
-import { holdProgram } from "../support/timer.ts";
 import type { Change } from "./change.ts";
 import { ChangeFeed } from "./change-feed.ts";
 

@@ -6,6 +6,7 @@
  * So a kept value is at most as old as the watch is late. While the watch has no connection, nothing is kept.
  */
 
+import { onAbort } from "../../base/async/abort.ts";
 import { type CacheTally, type Loaded, ReadThrough } from "../../base/cache/read-through.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { DeleteOptions, PutOptions } from "../api/put.ts";
@@ -13,7 +14,6 @@ import type { BalsaClient, DeleteResult, PutResult } from "../balsa-client.ts";
 import type { CallOptions } from "../call/call.ts";
 import { checkCallOptions } from "../check/call-options.ts";
 import { checkKey } from "../check/value.ts";
-import { onAbort } from "../support/abort.ts";
 import { bytesOf, type KeyLike } from "../support/bytes.ts";
 
 export interface StoreCacheOptions<Value> {

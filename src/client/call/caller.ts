@@ -3,11 +3,11 @@
  * Brings calls to the cluster: from node to node, within one deadline, again where that is safe.
  */
 
+import { pause, startBackgroundTimer } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { OptionError } from "../support/option-error.ts";
 import { shown } from "../support/refusal.ts";
-import { pause, startBackgroundTimer } from "../support/timer.ts";
 import { baseOf, basicAuthorization, type Endpoints, hasCredentials, leavesPrefix } from "../transport/endpoints.ts";
 import {
   type Answer,

@@ -4,9 +4,9 @@
  * seen.
  */
 
+import { pause } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { bytesOf } from "../support/bytes.ts";
-import { pause } from "../support/timer.ts";
 import type { Answer, OpenAnswer } from "../transport/exchange.ts";
 import { type Call, type CallOptions, once, read, type WriteOptions } from "./call.ts";
 import type { Caller } from "./caller.ts";

@@ -4,7 +4,7 @@
  * each of thousands of calls would keep this program so busy that none is answered in time.
  */
 
-import { pause } from "../support/timer.ts";
+import { pause } from "../../base/async/timer.ts";
 
 /** A call that waits. */
 interface Waiting {

@@ -3,6 +3,7 @@
  * A place at the head of a line, and how its holder learns that it is gone.
  */
 
+import { onAbort } from "../../base/async/abort.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { ChangeFeed } from "../api/change-feed.ts";
 import type { HeldLease } from "../api/held-lease.ts";
@@ -14,7 +15,6 @@ import type { KnownCluster } from "../call/known-cluster.ts";
 import { queryOf } from "../call/range.ts";
 import { revisionIn } from "../call/response.ts";
 import { checkBytes, checkKey } from "../check/value.ts";
-import { onAbort } from "../support/abort.ts";
 import { AwaitedSignal } from "../support/awaited-signal.ts";
 import { type KeyLike, keyPath, queryPair } from "../support/bytes.ts";
 

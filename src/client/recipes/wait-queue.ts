@@ -3,6 +3,8 @@
  * Waiting in line: whoever came first holds the place, and each waits for the one before it alone.
  */
 
+import { joinSignals } from "../../base/async/abort.ts";
+import { timerMsMax } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Item, KeyHead } from "../api/item.ts";
 import type { Leases } from "../api/leases.ts";
@@ -12,10 +14,8 @@ import type { ClusterLink } from "../call/cluster-link.ts";
 import type { KeyRange } from "../call/range.ts";
 import type { PageOptions, QueueOptions, WatchOptions } from "../check/call-options.ts";
 import { checkBytes, checkName, lifeMsOf } from "../check/value.ts";
-import { joinSignals } from "../support/abort.ts";
 import { type KeyLike, textOf } from "../support/bytes.ts";
 import { OptionError } from "../support/option-error.ts";
-import { timerMsMax } from "../support/timer.ts";
 import { HeldPlace, type Place, putPlace } from "./held-key.ts";
 
 /** The part of the client that locks and elections are built on. */

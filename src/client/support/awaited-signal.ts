@@ -3,8 +3,8 @@
  * Signals that a program can wait for: while somebody listens, the program keeps running.
  */
 
-import { isShared, onAbort } from "./abort.ts";
-import { holdProgram } from "./timer.ts";
+import { isShared, onAbort } from "../../base/async/abort.ts";
+import { holdProgram } from "../../base/async/timer.ts";
 
 /**
  * An AbortController whose signal keeps the program running while it has listeners, as a MessagePort does. Without that

@@ -3,10 +3,10 @@
  * One request and its answer within their time, whole or as a stream, and how far it came when it failed.
  */
 
+import { onAbort } from "../../base/async/abort.ts";
+import { startBackgroundTimer, type Timer } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { isError, messageOf } from "../../base/errors/caught.ts";
-import { onAbort } from "../support/abort.ts";
-import { startBackgroundTimer, type Timer } from "../support/timer.ts";
 import { Ending } from "./cancellation.ts";
 import { type Transport, type TransportAnswer, TransportError, type TransportRequest, wordsOf } from "./transport.ts";
 
