@@ -6,8 +6,9 @@
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { sleep } from "../../src/base/async/timer.ts";
 import { freePorts } from "../stage/ports.ts";
-import { pause, until } from "../stage/stage.ts";
+import { until } from "../stage/stage.ts";
 
 const members = 3;
 const healthyMsMax = 20_000;
@@ -56,7 +57,7 @@ export async function startEtcd(directory: string): Promise<EtcdCluster | null> 
     await stop();
     throw new Error(`etcd is not healthy after ${healthyMsMax / 1_000} s`);
   }
-  await pause(500);
+  await sleep(500);
   return { leader, version: /\d+\.\d+\.\d+/.exec(version.stdout)?.[0] ?? "?", stop };
 }
 

@@ -4,10 +4,11 @@
  * minute, meets both.
  */
 
+import { sleep } from "../../src/base/async/timer.ts";
 import type { LoadTool } from "../stage/load/scenario.ts";
 import type { Say } from "../stage/narrator.ts";
 import { processorMs } from "../stage/processor-time.ts";
-import { leaderOf, pause, type Stage, type StagedNode } from "../stage/stage.ts";
+import { leaderOf, type Stage, type StagedNode } from "../stage/stage.ts";
 import type { ComparedSlices, Slice } from "./comparison.ts";
 import { isPut, prefill, type Target, targetsAt, warmUpOf } from "./target.ts";
 
@@ -112,7 +113,7 @@ class Comparing {
     const deadline = performance.now() + settleMsMax;
     for (let used = Number.POSITIVE_INFINITY; used > quietShareMax * settleMs && performance.now() < deadline; ) {
       const before = usedByAll();
-      await pause(settleMs);
+      await sleep(settleMs);
       used = usedByAll() - before;
     }
   }

@@ -5,7 +5,7 @@
 
 import { readFileSync } from "node:fs";
 import { availableParallelism, cpus } from "node:os";
-import { pause } from "./stage.ts";
+import { sleep as pause } from "../../src/base/async/timer.ts";
 
 /** Others may take this share of the processors before figures are in doubt. */
 const quietShareMax = 0.1;

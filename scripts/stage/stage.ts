@@ -7,6 +7,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { sleep } from "../../src/base/async/timer.ts";
 import { NodeProcess, type NodeProcessOptions } from "../../src/cluster/launch/node-process.ts";
 import { binaryPath } from "../../src/cluster/package-files.ts";
 import type { Say } from "./narrator.ts";
@@ -96,7 +97,7 @@ export class StagedNode {
       onLog: this.#onLog,
       ...build,
     });
-    const ready = await Promise.race([this.#process.ready, pause(readyMsMax)]);
+    const ready = await Promise.race([this.#process.ready, sleep(readyMsMax)]);
     if (ready === undefined) throw new Error(`${this.id} is not ready after ${readyMsMax / 1_000} s`);
   }
 
@@ -236,15 +237,9 @@ export async function until<T>(withinMs: number, ask: () => Promise<T | undefine
   while (performance.now() < deadline) {
     const answer = await ask();
     if (answer !== undefined) return answer;
-    await pause(10);
+    await sleep(10);
   }
   return undefined;
-}
-
-export function pause(milliseconds: number): Promise<void> {
-  return new Promise((resolve) => {
-    setTimeout(resolve, milliseconds);
-  });
 }
 
 function parseStatus(value: unknown): StatusView | null {

@@ -3,8 +3,9 @@
  * What shows that power cuts are some: after one, a node whose syncs do nothing must have lost what it acknowledged.
  */
 
+import { sleep } from "../../src/base/async/timer.ts";
 import { Load, verifyOn } from "../stage/load/load.ts";
-import { pause, type Stage, until } from "../stage/stage.ts";
+import { type Stage, until } from "../stage/stage.ts";
 import type { Abilities } from "./abilities.ts";
 import { cutPowerOf } from "./disk-damages.ts";
 import { placeNodes } from "./placed-nodes.ts";
@@ -27,7 +28,7 @@ export async function cutWithoutSyncs(stage: Stage, abilities: Abilities): Promi
   await isReady();
   const load = new Load({ urls, writers: 8, readers: 0, prefix: "control", writePauseMs: 5 });
   try {
-    await pause(loadMs);
+    await sleep(loadMs);
     const report = await load.stop();
     await cutPowerOf(nodes);
     await isReady();

@@ -5,8 +5,8 @@
 
 import { cpSync, existsSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { sleep } from "../../src/base/async/timer.ts";
 import { freePorts } from "../stage/ports.ts";
-import { pause } from "../stage/stage.ts";
 import type { KeptNode } from "./kept-node.ts";
 import type { Damage, Inflicted, Scene } from "./scene.ts";
 
@@ -29,7 +29,7 @@ export function olderCopy(part: "." | "log" | "state"): Damage["inflict"] {
   return async (scene) => {
     const { node } = scene;
     const copy = await copyOf(scene, node);
-    await pause(olderByMs);
+    await sleep(olderByMs);
     await node.staged.kill();
     putBack(copy, node, part);
     node.start();
@@ -51,9 +51,9 @@ export function olderCopyAmongLaggards(others: "know more" | "know less"): Damag
     const fallBehind = (): Promise<unknown> => Promise.all(behind.map(({ staged }) => staged.kill()));
     if (others === "know less") await fallBehind();
     const copy = await copyOf(scene, node, away);
-    await pause(olderByMs);
+    await sleep(olderByMs);
     if (others === "know more") await fallBehind();
-    await pause(olderByMs);
+    await sleep(olderByMs);
     await Promise.all([node, ...away].map(({ staged }) => staged.kill()));
     putBack(copy, node, ".");
     for (const one of [node, ...behind]) one.start();
@@ -105,7 +105,7 @@ export async function crashWhileHealing(scene: Scene): Promise<Inflicted> {
   const after: string[] = [];
   while (after.length < crashesMax) {
     const ms = random.below(crashWithinMs);
-    await pause(ms);
+    await sleep(ms);
     await node.staged.kill();
     after.push(`${ms} ms`);
     node.startAsIs();

@@ -5,7 +5,7 @@
 
 import { execFileSync } from "node:child_process";
 import { readdirSync } from "node:fs";
-import { pause } from "../stage/stage.ts";
+import { sleep } from "../../src/base/async/timer.ts";
 import type { Faults } from "./disk-faults.ts";
 import type { KeptNode } from "./kept-node.ts";
 import type { Damage, Inflicted, Scene } from "./scene.ts";
@@ -77,7 +77,7 @@ export function powerCut(of: "one" | "all"): Damage["inflict"] {
 /** All at one moment; then they are started again on what was on their disks. */
 export async function cutPowerOf(nodes: readonly KeptNode[]): Promise<void> {
   for (const { staged } of nodes) staged.process.signal("SIGSTOP");
-  await pause(50); // What they had begun is done.
+  await sleep(50); // What they had begun is done.
   const restores = nodes.map(({ disk }) => disk?.cutPower());
   await Promise.all(nodes.map(({ staged }) => staged.kill()));
   for (const restore of restores) await restore?.();

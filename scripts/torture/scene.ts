@@ -3,8 +3,9 @@
  * A damage, and the scene that it is inflicted on: nodes under load, one of which it hits first.
  */
 
+import { sleep } from "../../src/base/async/timer.ts";
 import type { Random, Turns } from "../stage/random.ts";
-import { leaderOf, pause, type Stage, until } from "../stage/stage.ts";
+import { leaderOf, type Stage, until } from "../stage/stage.ts";
 import type { Ability } from "./abilities.ts";
 import type { KeptNode } from "./kept-node.ts";
 
@@ -37,7 +38,7 @@ export class Scene {
 
   /** Lets them work for so long. One that ends is started again, as its service manager would. */
   async keepFor(milliseconds: number, nodes: readonly KeptNode[] = [this.node]): Promise<void> {
-    for (const endAt = performance.now() + milliseconds; performance.now() < endAt; await pause(100)) {
+    for (const endAt = performance.now() + milliseconds; performance.now() < endAt; await sleep(100)) {
       for (const node of nodes) if (!node.isRunning) node.start();
     }
   }

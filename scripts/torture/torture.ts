@@ -3,12 +3,13 @@
  * One damage after the other to a cluster under load; after each, every acknowledged write is read on every node.
  */
 
+import { sleep } from "../../src/base/async/timer.ts";
 import { messageOf } from "../../src/base/errors/caught.ts";
 import { Load, verifyOn } from "../stage/load/load.ts";
 import type { LoadReport } from "../stage/load/load-protocol.ts";
 import { balsa } from "../stage/member-calls.ts";
 import { Random, Turns } from "../stage/random.ts";
-import { pause, type Stage, type StagedNode, until } from "../stage/stage.ts";
+import { type Stage, type StagedNode, until } from "../stage/stage.ts";
 import type { Abilities } from "./abilities.ts";
 import { removeAll } from "./copy-damages.ts";
 import type { KeptNode } from "./kept-node.ts";
@@ -149,7 +150,7 @@ export class Torture {
     const basis = { damage, node: node.id, acknowledged: 0, lost: 0, example: null, votesMs: Number.POSITIVE_INFINITY };
     let done: Inflicted | undefined;
     try {
-      await pause(loadMs);
+      await sleep(loadMs);
       done = await damage.inflict(new Scene({ stage, nodes, node, random, turns }));
       stage.say(`${round}: ${done.what}`);
       const startedAt = performance.now();
@@ -200,7 +201,7 @@ export class Torture {
     let said = "";
     const before = node.lines.length;
     const others = this.#nodes.filter((other) => other !== node);
-    for (const endAt = performance.now() + comeBackMsMax; performance.now() < endAt; await pause(100)) {
+    for (const endAt = performance.now() + comeBackMsMax; performance.now() < endAt; await sleep(100)) {
       if (await node.votes(others)) return said;
       const call = said === "" ? node.lines.slice(before).find((line) => calledBy?.test(line)) : undefined;
       if (call !== undefined) {

@@ -10,6 +10,7 @@ import type { ActorName, LinkCuts, PeerPlace } from "../actors/runtime/context.t
 import { watchEventLoop } from "../actors/runtime/loop-delay.ts";
 import { Board } from "../actors/runtime/shared-counters.ts";
 import { ActorEndedError, Crew } from "../actors/runtime/threads.ts";
+import { sleep } from "../base/async/timer.ts";
 import { LostDataError, StartError } from "../base/errors/balsa-error.ts";
 import type { BalsaClient } from "../client/balsa-client.ts";
 import { type Beginning, type DataDirectory, newIncarnation } from "../storage/directory/data-directory.ts";
@@ -194,9 +195,9 @@ export class RunningNode implements BalsaNode {
     const ended = this.closed.then(() => Promise.reject(new StartError("the node was closed before it was ready")));
     ended.catch(() => undefined);
     const startedAtMs = performance.now();
-    while (!(await Promise.race([this.#isReady(), ended]))) await pause(pollPauseMs(performance.now() - startedAtMs));
+    while (!(await Promise.race([this.#isReady(), ended]))) await sleep(pollPauseMs(performance.now() - startedAtMs));
     // The member that lets it in answers once the others know of it too.
-    if (this.#begin.kind === "join") await Promise.race([this.#joining, pause(joinAnswerMsMax), ended]);
+    if (this.#begin.kind === "join") await Promise.race([this.#joining, sleep(joinAnswerMsMax), ended]);
   }
 
   close(): Promise<void> {
@@ -339,7 +340,7 @@ export class RunningNode implements BalsaNode {
 
   /** A node whose log holds anything was a member once: whether it still is, is not for it to decide. */
   async #hasNeverBeenTakenIn(): Promise<boolean> {
-    while (this.board.get("raftStarted") === 0 && !this.#abandon.signal.aborted) await pause(startPollMs);
+    while (this.board.get("raftStarted") === 0 && !this.#abandon.signal.aborted) await sleep(startPollMs);
     return this.board.get("lastLogIndex") === 0;
   }
 
@@ -365,10 +366,4 @@ function startErrorOf(cause: unknown): unknown {
 
 function seed(): number {
   return randomBytes(4).readUInt32BE();
-}
-
-function pause(milliseconds: number): Promise<void> {
-  return new Promise((resolve) => {
-    setTimeout(resolve, milliseconds);
-  });
 }

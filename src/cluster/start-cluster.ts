@@ -6,6 +6,7 @@
 import { setMaxListeners } from "node:events";
 import { join } from "node:path";
 import type { LinkCuts } from "../actors/runtime/context.ts";
+import { sleep } from "../base/async/timer.ts";
 import { BalsaError, StartError } from "../base/errors/balsa-error.ts";
 import { isErrorCode } from "../base/errors/codes.ts";
 import type { BalsaClient } from "../client/balsa-client.ts";
@@ -115,7 +116,7 @@ class RunningCluster implements Cluster {
       const inNewest = this.#living.filter((node) => node.standing.term === newest);
       const leader = inNewest.find((node) => node.standing.role === "leader");
       if (leader !== undefined && inNewest.length * 2 > this.#nodes.size) return leader;
-      await pause(leaderPollMs);
+      await sleep(leaderPollMs);
     }
     throw new BalsaError("NO_LEADER", `no node leads a majority within ${leaderWaitMsMax / 1_000} s`);
   }
@@ -236,10 +237,4 @@ class RunningCluster implements Cluster {
     if (isErrorCode(code)) throw new BalsaError(code, words);
     throw new StartError(words);
   }
-}
-
-function pause(milliseconds: number): Promise<void> {
-  return new Promise((resolve) => {
-    setTimeout(resolve, milliseconds);
-  });
 }

@@ -5,6 +5,7 @@
 
 import { readFileSync } from "node:fs";
 import { connect } from "node:tls";
+import { sleep } from "../../../src/base/async/timer.ts";
 import { DoorsCluster } from "../../stage/auth-cluster.ts";
 import { now } from "../../stage/load/load-protocol.ts";
 import { type Stage, until } from "../../stage/stage.ts";
@@ -88,7 +89,7 @@ async function revocation(stage: Stage, cluster: DoorsCluster): Promise<Check> {
   const root = cluster.client(true, cluster.tokens.get("root"));
   await cluster.balsa(["token", "revoke", "leaving"]);
   const revokedAt = now();
-  const end = await Promise.race([ended, new Promise<string>((resolve) => setTimeout(resolve, 10_000, "nothing"))]);
+  const end = await Promise.race([ended, sleep(10_000).then(() => "nothing")]);
   client.close();
   root.close();
   const ms = typeof end === "string" ? Number.POSITIVE_INFINITY : Math.max(0, end.at - revokedAt);

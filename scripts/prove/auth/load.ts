@@ -3,6 +3,7 @@
  * Programs that use a cluster by the client library while its doors are changed, and what they meet.
  */
 
+import { sleep } from "../../../src/base/async/timer.ts";
 import { messageOf } from "../../../src/base/errors/caught.ts";
 import type { BalsaClient } from "../../../src/client/balsa-client.ts";
 
@@ -26,7 +27,7 @@ export class ClientLoad {
   /** Resolves when so many more calls have succeeded or failed. */
   async more(count: number): Promise<void> {
     const target = this.calls + count;
-    while (this.calls < target) await new Promise((resolve) => setTimeout(resolve, 20));
+    while (this.calls < target) await sleep(20);
   }
 
   async stop(): Promise<void> {

@@ -6,13 +6,14 @@
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { sleep } from "../../../src/base/async/timer.ts";
 import type { Item } from "../../../src/client/api/item.ts";
 import { BalsaClient } from "../../../src/client/balsa-client.ts";
 import { textOf } from "../../../src/client/support/bytes.ts";
 import { binaryPath } from "../../../src/cluster/package-files.ts";
 import { Load, longestGap } from "../../stage/load/load.ts";
 import { keyOf, type LoadReport, now } from "../../stage/load/load-protocol.ts";
-import { pause, type Stage, type StagedNode } from "../../stage/stage.ts";
+import { type Stage, type StagedNode } from "../../stage/stage.ts";
 import { formatCount, formatMs } from "../../stage/table.ts";
 import type { Check, Experiment, RunOptions } from "../experiment.ts";
 
@@ -47,10 +48,10 @@ export const backup: Experiment = {
       stage.say(`putting ${formatCount(keys)} keys`);
       await putKeys(client, keys);
       const churn = new Churn(client);
-      await pause(beforeMs);
+      await sleep(beforeMs);
       const backups: Backup[] = [];
       for (const node of nodes) backups.push(await save(node, join(stage.directory, `${node.id}.balsa`)));
-      await pause(beforeMs);
+      await sleep(beforeMs);
       await churn.stop();
       const report = await load.stop();
       const checks: Check[] = [];

@@ -5,10 +5,11 @@
 
 import { spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
+import { sleep } from "../../../src/base/async/timer.ts";
 import { Load, resumedAfter, verifyOn } from "../../stage/load/load.ts";
 import { now } from "../../stage/load/load-protocol.ts";
 import { RegisterWatch } from "../../stage/load/register-watch.ts";
-import { leaderOf, pause, type Stage, type StagedNode, until } from "../../stage/stage.ts";
+import { leaderOf, type Stage, type StagedNode, until } from "../../stage/stage.ts";
 import { formatCount, formatMs } from "../../stage/table.ts";
 import { type Check, type Experiment, lossChecks } from "../experiment.ts";
 import { between, canMakeNamespaces, type Network, ProxyNetwork } from "./network.ts";
@@ -127,7 +128,7 @@ async function breakOnce(nodes: readonly StagedNode[], network: Network, load: L
   network.cut(shape.links(leader.id, others));
   const cutAt = now();
   await load.writesAfter(cutAt, giveUpMs);
-  await pause(Math.max(0, brokenMs - (now() - cutAt)));
+  await sleep(Math.max(0, brokenMs - (now() - cutAt)));
   network.heal();
   const healedAt = now();
   const term = await until(giveUpMs, async () => {

@@ -3,8 +3,9 @@
  * Experiment: clients repeat every write that was not answered, while one leader after the other is killed.
  */
 
+import { sleep } from "../../../src/base/async/timer.ts";
 import { now } from "../../stage/load/load-protocol.ts";
-import { leaderOf, pause, type Stage, type StagedNode } from "../../stage/stage.ts";
+import { leaderOf, type Stage, type StagedNode } from "../../stage/stage.ts";
 import { formatCount } from "../../stage/table.ts";
 import type { Check, Experiment, RunOptions } from "../experiment.ts";
 import { type Counter, KeyedClients, twinOf } from "./keyed-clients.ts";
@@ -52,7 +53,7 @@ async function killLeader(nodes: readonly StagedNode[], until: number): Promise<
   const leader = await leaderOf(nodes);
   await leader.kill();
   await leader.start();
-  await pause(Math.max(0, until - now()));
+  await sleep(Math.max(0, until - now()));
 }
 
 function workChecks({ counts }: KeyedClients, kills: number, seconds: number): readonly Check[] {

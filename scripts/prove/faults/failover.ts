@@ -3,9 +3,10 @@
  * Experiment: the leader is killed ten times under load.
  */
 
+import { sleep } from "../../../src/base/async/timer.ts";
 import { Load, resumedAfter, verifyOn } from "../../stage/load/load.ts";
 import { now } from "../../stage/load/load-protocol.ts";
-import { leaderOf, pause, type Stage, type StagedNode, until } from "../../stage/stage.ts";
+import { leaderOf, type Stage, type StagedNode, until } from "../../stage/stage.ts";
 import { formatCount, formatMs, median } from "../../stage/table.ts";
 import { type Check, type Experiment, lossChecks } from "../experiment.ts";
 
@@ -37,7 +38,7 @@ async function killLeaders(nodes: readonly StagedNode[], load: Load): Promise<re
   const killedAt: number[] = [];
   const caughtUpMs: number[] = [];
   for (let round = 0; round < kills; round++) {
-    await pause(settleMs);
+    await sleep(settleMs);
     const leader = await leaderOf(nodes);
     killedAt.push(now());
     await leader.kill();

@@ -3,7 +3,8 @@
  * Faults of real processes, one after the other and every kind in turn: kill -9 and a new start, pauses, partitions.
  */
 
-import { leaderOf, pause, type StagedNode } from "../../stage/stage.ts";
+import { sleep as pause } from "../../../src/base/async/timer.ts";
+import { leaderOf, type StagedNode } from "../../stage/stage.ts";
 import { leavesMajority, partitionsOf } from "./partitions.ts";
 import type { Healing, PeerNetwork } from "./peer-network.ts";
 

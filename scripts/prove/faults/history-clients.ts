@@ -4,6 +4,7 @@
  * operation, which gives the history for the checker.
  */
 
+import { sleep } from "../../../src/base/async/timer.ts";
 import { errorOf } from "../../../src/client/call/response.ts";
 import { type Answer, ExchangeError, exchange } from "../../../src/client/transport/exchange.ts";
 import { NodeTransport } from "../../../src/client/transport/node-transport.ts";
@@ -96,7 +97,7 @@ export class HistoryClients {
       if (ended.outcome === "unknown" && ask.do !== "get") lane.unknown += 1;
       if (ended.outcome === "ok" && ask.do === "get") seen = { key: ask.key, value: ended.value ?? null, etag };
       else if (ask.do === "compareAndSet") seen = null;
-      if (ended.outcome !== "ok") await pause(failurePauseMs);
+      if (ended.outcome !== "ok") await sleep(failurePauseMs);
     }
   }
 
@@ -185,10 +186,4 @@ function endOf(ask: Ask, answer: Answer): Ended {
 function numberIn(answer: Answer, header: string): number | null {
   const text = answer.headers.get(header)?.replaceAll('"', "");
   return text !== undefined && /^\d{1,15}$/.test(text) ? Number(text) : null;
-}
-
-function pause(milliseconds: number): Promise<void> {
-  return new Promise((resolve) => {
-    setTimeout(resolve, milliseconds);
-  });
 }

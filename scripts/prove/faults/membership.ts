@@ -4,10 +4,11 @@
  */
 
 import { rmSync } from "node:fs";
+import { sleep } from "../../../src/base/async/timer.ts";
 import { Load, longestGap, verifyOn } from "../../stage/load/load.ts";
 import { now } from "../../stage/load/load-protocol.ts";
 import { balsa, listMembers, type MemberView, post } from "../../stage/member-calls.ts";
-import { leaderOf, pause, type Stage, type StagedNode, until } from "../../stage/stage.ts";
+import { leaderOf, type Stage, type StagedNode, until } from "../../stage/stage.ts";
 import { formatCount, formatMs } from "../../stage/table.ts";
 import { type Check, type Experiment, lossChecks } from "../experiment.ts";
 
@@ -59,7 +60,7 @@ class Course {
     await this.#removeLeader("first");
     await this.#removeLeader("second");
     await this.#replaceMachine();
-    await pause(settleMs);
+    await sleep(settleMs);
     const endedAt = now();
     const report = await this.#load.stop();
     this.#check("members in the end", "3 voters", await rolesAt(this.#anyone()));
@@ -81,7 +82,7 @@ class Course {
   /** One after the other, but for the third and fourth, which join at once, each through another member. */
   async #grow([first, second, third, fourth, fifth]: readonly StagedNode[]): Promise<void> {
     if (!first || !second || !third || !fourth || !fifth) throw new Error("five nodes were placed");
-    await pause(settleMs);
+    await sleep(settleMs);
     const startedAt = now();
     this.#step("the second joins");
     await second.start(["--join", first.url]);
@@ -104,7 +105,7 @@ class Course {
 
   /** Asked of a follower. The node is ended only after it was answered, as an operator would. */
   async #removeLeader(which: string): Promise<void> {
-    await pause(settleMs);
+    await sleep(settleMs);
     const leader = await leaderOf(this.#members);
     const others = this.#members.filter((node) => node !== leader);
     const door = others[0] ?? leader;
@@ -119,7 +120,7 @@ class Course {
 
   /** A follower's machine is gone with its disk: its successor, told not to heal, is refused until one command is run. */
   async #replaceMachine(): Promise<void> {
-    await pause(settleMs);
+    await sleep(settleMs);
     const leader = await leaderOf(this.#members);
     const lost = this.#members.find((node) => node !== leader);
     if (lost === undefined) throw new Error("nobody follows");

@@ -3,9 +3,10 @@
  * Experiment: all nodes are killed at once under load and started again; then the same with a node that is alone.
  */
 
+import { sleep } from "../../../src/base/async/timer.ts";
 import { Load, resumedAfter, verifyOn } from "../../stage/load/load.ts";
 import { type LoadReport, now } from "../../stage/load/load-protocol.ts";
-import { leaderOf, pause, type Stage, type StagedNode } from "../../stage/stage.ts";
+import { leaderOf, type Stage, type StagedNode } from "../../stage/stage.ts";
 import { formatCount, formatMs } from "../../stage/table.ts";
 import { type Check, type Experiment, lossChecks } from "../experiment.ts";
 
@@ -30,7 +31,7 @@ export const restart: Experiment = {
 async function killAll(nodes: readonly StagedNode[], name: string): Promise<readonly Check[]> {
   const load = new Load({ urls: nodes.map((node) => node.url), writers, readers: 0, prefix: name });
   try {
-    await pause(loadMs);
+    await sleep(loadMs);
     // The load goes on: its writes are cut off in the middle.
     await Promise.all(nodes.map((node) => node.kill()));
     const startedAt = now();

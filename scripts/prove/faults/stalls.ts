@@ -3,10 +3,11 @@
  * Experiment: parts of nodes stand still, and whole nodes do, while the others go on.
  */
 
+import { sleep } from "../../../src/base/async/timer.ts";
 import { Load, resumedAfter, verifyOn } from "../../stage/load/load.ts";
 import { type LoadReport, now } from "../../stage/load/load-protocol.ts";
 import { RegisterWatch } from "../../stage/load/register-watch.ts";
-import { leaderOf, pause, type Stage, type StagedNode, until } from "../../stage/stage.ts";
+import { leaderOf, type Stage, type StagedNode, until } from "../../stage/stage.ts";
 import { formatCount, formatMs } from "../../stage/table.ts";
 import { type Check, type Experiment, lossChecks } from "../experiment.ts";
 
@@ -86,7 +87,7 @@ async function stallLeader(nodes: readonly StagedNode[], actor: "log" | "store")
     const views = await Promise.all(others.map((node) => node.status()));
     return views.some((view) => view?.role === "leader") ? now() - stalledAt : undefined;
   });
-  await pause(Math.max(0, stallMs - (now() - stalledAt)));
+  await sleep(Math.max(0, stallMs - (now() - stalledAt)));
   const caughtUp = await caughtUpWith(leader, others);
   return [
     atMost(`the leader's ${actor} stands still: another leads after`, moveMsMax, moved ?? Number.POSITIVE_INFINITY),
@@ -100,7 +101,7 @@ async function stallAllLogs(nodes: readonly StagedNode[], load: Load): Promise<r
   const stalledAt = now();
   nodes[0]?.say("all logs stand still");
   for (const node of nodes) node.process.stall("log", sharedStallMs);
-  await pause(sharedStallMs);
+  await sleep(sharedStallMs);
   const resumed = await load.writesAfter(stalledAt + sharedStallMs, giveUpMs);
   await leaderOf(nodes);
   const terms = (await newestTerm(nodes)) - before;
@@ -138,7 +139,7 @@ async function pauseOne(nodes: readonly StagedNode[], time: number): Promise<Pau
   node.say(`${node.id} is paused for ${formatMs(milliseconds)}`);
   node.process.signal("SIGSTOP");
   try {
-    await pause(milliseconds);
+    await sleep(milliseconds);
   } finally {
     node.process.signal("SIGCONT");
   }

@@ -3,8 +3,9 @@
  * Leases with keys attached, some kept alive and some not, and when they were seen to end.
  */
 
+import { sleep } from "../../../src/base/async/timer.ts";
 import { now } from "../../stage/load/load-protocol.ts";
-import { pause, type StagedNode } from "../../stage/stage.ts";
+import { type StagedNode } from "../../stage/stage.ts";
 
 export interface LeaseSeen {
   readonly name: string;
@@ -77,7 +78,7 @@ export class LeaseClients {
         lease.renewedFrom = from;
         lease.renewedBy = now();
       }
-      await pause(answer?.status === 200 ? keepAliveEveryMs : failurePauseMs);
+      await sleep(answer?.status === 200 ? keepAliveEveryMs : failurePauseMs);
     }
   }
 
@@ -89,7 +90,7 @@ export class LeaseClients {
       const known = this.leases.filter(({ ended }) => ended === null);
       const answer = await ask(this.#nodes, at, `/keys?prefix=${prefix}&values=false&limit=10000`, { method: "GET" });
       if (answer?.status === 200) this.#note(known, JSON.parse(answer.body) as Listing, { from, by: now() });
-      await pause(listEveryMs);
+      await sleep(listEveryMs);
     }
   }
 
@@ -115,7 +116,7 @@ export class LeaseClients {
       const answer = await ask(this.#nodes, at, path, { method: "POST", body });
       if (answer !== null && answer.status < 300) return { body: answer.body, from, by: now() };
       if (answer !== null && answer.status < 500) throw new Error(`${path} answered ${answer.status}: ${answer.body}`);
-      await pause(failurePauseMs);
+      await sleep(failurePauseMs);
     }
   }
 }

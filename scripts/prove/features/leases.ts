@@ -3,9 +3,10 @@
  * Experiment: leases end when they are due and not before, also while leaders come and go.
  */
 
+import { sleep } from "../../../src/base/async/timer.ts";
 import { now } from "../../stage/load/load-protocol.ts";
 import { post } from "../../stage/member-calls.ts";
-import { leaderOf, pause, type Stage, type StagedNode, until } from "../../stage/stage.ts";
+import { leaderOf, type Stage, type StagedNode, until } from "../../stage/stage.ts";
 import { formatCount, formatMs } from "../../stage/table.ts";
 import type { Check, Experiment } from "../experiment.ts";
 import { LeaseClients, type LeaseSeen } from "./lease-clients.ts";
@@ -63,7 +64,7 @@ async function underChanges(nodes: readonly StagedNode[]): Promise<readonly Chec
   for (const change of changes) {
     await grantMany(clients, leasesBeforeEach);
     changed += (await changeLeader(nodes, change)) ? 1 : 0;
-    await pause(settleMs);
+    await sleep(settleMs);
   }
   await blink(nodes);
   await leaderOf(nodes);
@@ -153,7 +154,7 @@ async function blink(nodes: readonly StagedNode[]): Promise<void> {
 async function paused(node: StagedNode, milliseconds: number): Promise<void> {
   node.process.signal("SIGSTOP");
   try {
-    await pause(milliseconds);
+    await sleep(milliseconds);
   } finally {
     node.process.signal("SIGCONT");
   }

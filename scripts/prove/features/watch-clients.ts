@@ -6,7 +6,7 @@
 
 import { get, type IncomingMessage } from "node:http";
 import { EventSource } from "eventsource";
-import { pause } from "../../stage/stage.ts";
+import { sleep } from "../../../src/base/async/timer.ts";
 
 /** One event, as a client was given it. */
 export interface SeenEvent {
@@ -63,7 +63,7 @@ export class RoamingClient implements WatchClient {
       this.resumed++;
       const url = this.#urls[this.resumed % this.#urls.length] ?? "";
       await this.#stream(`${url}/watch?${this.#query}`);
-      await pause(comeBackMs);
+      await sleep(comeBackMs);
     }
   }
 

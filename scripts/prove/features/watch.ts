@@ -4,7 +4,8 @@
  */
 
 import { Agent } from "node:http";
-import { leaderOf, pause, type Stage, type StagedNode, until } from "../../stage/stage.ts";
+import { sleep } from "../../../src/base/async/timer.ts";
+import { leaderOf, type Stage, type StagedNode, until } from "../../stage/stage.ts";
 import { formatCount, formatMs } from "../../stage/table.ts";
 import type { Check, Experiment, RunOptions } from "../experiment.ts";
 import { jsonCall } from "./watch-calls.ts";
@@ -61,9 +62,9 @@ async function writeAndKill(
     const leader = await leaderOf(nodes);
     await leader.kill();
     kills++;
-    await pause(deadMs);
+    await sleep(deadMs);
     await leader.start();
-    await pause(Math.max(0, nextAt - performance.now()));
+    await sleep(Math.max(0, nextAt - performance.now()));
   }
   await Promise.all(writing);
   const last = await lastRevision(nodes);

@@ -3,12 +3,13 @@
  * Experiment: ten thousand watches of keys that do not change, on one of two followers that apply the same writes.
  */
 
+import { sleep } from "../../../src/base/async/timer.ts";
 import { IdleWatches } from "../../stage/load/idle-watches.ts";
 import { Load } from "../../stage/load/load.ts";
 import { now } from "../../stage/load/load-protocol.ts";
 import { MemoryWatch } from "../../stage/memory-watch.ts";
 import { processorMs } from "../../stage/processor-time.ts";
-import { leaderOf, pause, type Stage, type StagedNode, until } from "../../stage/stage.ts";
+import { leaderOf, type Stage, type StagedNode, until } from "../../stage/stage.ts";
 import { formatCount } from "../../stage/table.ts";
 import type { Check, Experiment } from "../experiment.ts";
 
@@ -61,12 +62,12 @@ async function round(leader: StagedNode, watched: StagedNode, unwatched: StagedN
     leader.say(`opening ${watches} watches at ${watched.id}`);
     for (const each of seeing) await each.open([`prefix=${prefix}`]);
     await idle.open(Array.from({ length: watches }, (_, number) => queryOf(number)));
-    await pause(settleMs);
+    await sleep(settleMs);
     leader.say(`measuring: ${stretches} times idle, then writing`);
     const used = { writing: [0, 0], idle: [0, 0] };
     let puts = 0;
     for (let stretch = 0; stretch < stretches; stretch++) {
-      used.idle = sum(used.idle, await usedBy([watched, unwatched], () => pause(stretchMs)));
+      used.idle = sum(used.idle, await usedBy([watched, unwatched], () => sleep(stretchMs)));
       const writing = usedBy([watched, unwatched], async () => {
         puts += await putFor(leader, `${prefix}${stretch}-`);
       });
@@ -102,7 +103,7 @@ async function putFor(leader: StagedNode, prefix: string): Promise<number> {
   const load = new Load({ urls: [leader.url], writers, readers: 0, prefix, writePauseMs });
   try {
     await load.writesAfter(now(), stretchMs);
-    await pause(stretchMs);
+    await sleep(stretchMs);
     return (await load.stop()).ackedAt.length;
   } finally {
     await load.terminate();

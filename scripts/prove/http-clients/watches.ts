@@ -3,7 +3,8 @@
  * Watches on keys that nobody changes, until their node is gone for a moment: what happens then must not be lost.
  */
 
-import { pause, type StagedNode, until } from "../../stage/stage.ts";
+import { sleep } from "../../../src/base/async/timer.ts";
+import { type StagedNode, until } from "../../stage/stage.ts";
 import type { Check } from "../experiment.ts";
 import type { ClientPackages, EventSourceClass } from "./packages.ts";
 
@@ -24,7 +25,7 @@ export async function quietWatchChecks(
   );
   try {
     await Promise.all(watches.map(({ opened }) => opened));
-    await pause(quietMs);
+    await sleep(quietMs);
     await node.kill();
     await put(other, key, "while the node is gone");
     await node.start();

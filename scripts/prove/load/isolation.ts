@@ -3,10 +3,11 @@
  * Experiment: clients cannot disturb consensus, neither by blocking the leader's HTTP thread nor by flooding it.
  */
 
+import { sleep } from "../../../src/base/async/timer.ts";
 import { Load } from "../../stage/load/load.ts";
 import { now } from "../../stage/load/load-protocol.ts";
 import { type Histogram, quantileBetween, readHistogram } from "../../stage/metrics.ts";
-import { leaderOf, pause, type Stage, type StagedNode, type StatusView } from "../../stage/stage.ts";
+import { leaderOf, type Stage, type StagedNode, type StatusView } from "../../stage/stage.ts";
 import { formatCount, formatMs } from "../../stage/table.ts";
 import type { Check, Experiment } from "../experiment.ts";
 
@@ -69,7 +70,7 @@ async function floodLeader(leader: StagedNode): Promise<Check> {
   const load = new Load({ urls: [leader.url], writers, readers, prefix: "isolation" });
   try {
     leader.say("flooding the leader with requests");
-    await pause(floodMs);
+    await sleep(floodMs);
     const { writer, reads, refused, unknown, readsFailed } = await load.stop();
     const done = `${formatCount(writer.length)} writes, ${formatCount(reads)} reads`;
     const failed = `${refused} writes refused, ${unknown} unknown, ${readsFailed} reads failed`;

@@ -4,6 +4,7 @@
  */
 
 import { randomInt } from "node:crypto";
+import { sleep } from "../../../src/base/async/timer.ts";
 import { levelMax } from "../../../src/storage/format/level.ts";
 import { autocannonTool } from "../../stage/load/autocannon.ts";
 import { besideBurst } from "../../stage/load/burst.ts";
@@ -13,7 +14,7 @@ import type { LoadTool } from "../../stage/load/scenario.ts";
 import { findWrk } from "../../stage/load/wrk.ts";
 import { MemoryWatch } from "../../stage/memory-watch.ts";
 import { quantileBetween, readHistogram } from "../../stage/metrics.ts";
-import { leaderOf, pause, type Stage, type StagedNode } from "../../stage/stage.ts";
+import { leaderOf, type Stage, type StagedNode } from "../../stage/stage.ts";
 import { formatCount, formatMs, median } from "../../stage/table.ts";
 import type { Check, Experiment } from "../experiment.ts";
 import { BadClients } from "./bad-clients.ts";
@@ -88,9 +89,9 @@ async function loadWith(
 ): Promise<Loaded> {
   const load = new Load({ urls: nodes.map(({ url }) => url), writers, readers: 0, prefix: `load-${now()}` });
   try {
-    await pause(warmMs);
+    await sleep(warmMs);
     const from = now();
-    await Promise.all([pause(countedMs), meanwhile?.()]);
+    await Promise.all([sleep(countedMs), meanwhile?.()]);
     return { report: await load.stop(), from };
   } finally {
     await load.terminate();

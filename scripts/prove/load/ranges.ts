@@ -5,10 +5,11 @@
 
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { sleep } from "../../../src/base/async/timer.ts";
 import { Load } from "../../stage/load/load.ts";
 import { keyOf, type LoadReport, now } from "../../stage/load/load-protocol.ts";
 import { MemoryWatch } from "../../stage/memory-watch.ts";
-import { leaderOf, pause, type Stage, type StagedNode } from "../../stage/stage.ts";
+import { leaderOf, type Stage, type StagedNode } from "../../stage/stage.ts";
 import { formatCount, formatMs } from "../../stage/table.ts";
 import type { Check, Experiment, RunOptions } from "../experiment.ts";
 import { type Listed, listAsStream, listByPages } from "./listing.ts";
@@ -39,7 +40,7 @@ export const ranges: Experiment = {
     const leader = await leaderOf(nodes);
     stage.say(`putting ${formatCount(keys)} keys`);
     const loading = await loadKeys(leader, keys);
-    await pause(settleMs);
+    await sleep(settleMs);
     const load = new Load({ urls: [leader.url], writers, readers: 0, prefix: `${prefix}k-new`, writePauseMs });
     try {
       await load.writesAfter(now(), settleMs);
@@ -53,12 +54,12 @@ export const ranges: Experiment = {
 async function listBeside(leader: StagedNode, load: Load, keys: number, loadingMs: number): Promise<readonly Check[]> {
   const loaded = { count: keys, isLoaded: (key: string) => !key.startsWith(load.prefix) };
   leader.say("writing alone");
-  const alone = await measured(leader, () => pause(aloneMs));
+  const alone = await measured(leader, () => sleep(aloneMs));
   leader.say("listing all keys by pages, then as a stream");
   const pages = await measured(leader, () => listByPages(leader.url, prefix, loaded));
-  const between = await measured(leader, () => pause(aloneMs));
+  const between = await measured(leader, () => sleep(aloneMs));
   const stream = await measured(leader, () => listAsStream(leader.url, prefix, loaded));
-  const after = await measured(leader, () => pause(aloneMs));
+  const after = await measured(leader, () => sleep(aloneMs));
   const report = await load.stop();
   const usual = p99Of(report, [alone, between, after]);
   return [

@@ -5,12 +5,13 @@
 
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { sleep } from "../../../src/base/async/timer.ts";
 import { defaults } from "../../../src/cluster/options/defaults.ts";
 import { readCurrentGeneration } from "../../../src/storage/state/generation.ts";
 import { Beside } from "../../stage/load/beside.ts";
 import { now } from "../../stage/load/load-protocol.ts";
 import { PacedPuts } from "../../stage/load/paced-puts.ts";
-import { leaderOf, pause, type Stage, type StagedNode, until } from "../../stage/stage.ts";
+import { leaderOf, type Stage, type StagedNode, until } from "../../stage/stage.ts";
 import { formatCount, formatMs } from "../../stage/table.ts";
 import type { Check } from "../experiment.ts";
 
@@ -80,7 +81,7 @@ async function run(stage: Stage, returning: Returning, size: number): Promise<re
     await away.kill();
     const termBefore = await termOf(leader);
     stage.say(`${returning.name}: ${formatCount(size)} while it is away`);
-    while (puts.done < size) await pause(sampleMs);
+    while (puts.done < size) await sleep(sampleMs);
     const generationBefore = await generationOf(away);
     await beside.waits();
     const [doneBefore, startedAt] = [puts.done, now()];
@@ -89,7 +90,7 @@ async function run(stage: Stage, returning: Returning, size: number): Promise<re
     const caughtUp = await until(caughtUpWithinMs, async () => ((await keepsUp(leader, away)) ? true : undefined));
     const tookMs = caughtUp === undefined ? Number.POSITIVE_INFINITY : now() - startedAt;
     stage.say(`it has caught up after ${formatMs(tookMs)}`);
-    await pause(goesOnMs);
+    await sleep(goesOnMs);
     const keptUp = await keepsUp(leader, away);
     const rate = ((puts.done - doneBefore) * 1_000) / (now() - startedAt);
     await puts.stop();

@@ -3,10 +3,11 @@
  * The cases of `steady`: requests that are allowed and heavy, at a usual size and at ten times that.
  */
 
+import { sleep } from "../../../src/base/async/timer.ts";
 import { boundsWithin, readOpenFiles } from "../../../src/cluster/host/open-files.ts";
 import { now } from "../../stage/load/load-protocol.ts";
 import { longestWaitFor, WatchCrowd } from "../../stage/load/watch-crowd.ts";
-import { pause, type StagedNode, until } from "../../stage/stage.ts";
+import { type StagedNode, until } from "../../stage/stage.ts";
 import { formatCount } from "../../stage/table.ts";
 import type { SteadyCase } from "./steady-case.ts";
 import { writesForLong } from "./steady-writes.ts";
@@ -70,10 +71,10 @@ export const steadyCases: readonly SteadyCase[] = [
     prepare: async ([node], size) => {
       const endsAt = now() + 10_000 + size / 3;
       await putLeased(node, "leases", size, () => ({ ttl: `${Math.max(1_000, Math.round(endsAt - now()))}ms` }));
-      await pause(endsAt - 500 - now());
+      await sleep(endsAt - 500 - now());
       return async () => {
         const gone = await until(120_000, async () => {
-          await pause(pollMs);
+          await sleep(pollMs);
           return (await leasesOf(node)) === 0 ? true : undefined;
         });
         return { lateMs: gone === undefined ? Number.POSITIVE_INFINITY : now() - endsAt };

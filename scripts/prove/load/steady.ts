@@ -3,12 +3,13 @@
  * Experiment: nothing that is allowed stops the others.
  */
 
+import { sleep } from "../../../src/base/async/timer.ts";
 import { Beside, type Waits } from "../../stage/load/beside.ts";
 import { now } from "../../stage/load/load-protocol.ts";
 import { MemoryWatch } from "../../stage/memory-watch.ts";
 import { type Histogram, quantileBetween, readHistogram } from "../../stage/metrics.ts";
 import { processorMs } from "../../stage/processor-time.ts";
-import { leaderOf, pause, type Stage, type StagedNode } from "../../stage/stage.ts";
+import { leaderOf, type Stage, type StagedNode } from "../../stage/stage.ts";
 import { formatCount, formatMs } from "../../stage/table.ts";
 import type { Check, Experiment } from "../experiment.ts";
 import { returningChecks } from "./returning.ts";
@@ -114,7 +115,7 @@ async function measured(
 }
 
 async function keptAfterRest(nodes: readonly StagedNode[], memory: MemoryWatch): Promise<number> {
-  await pause(restMs);
+  await sleep(restMs);
   return Math.max(...nodes.map((node) => memory.held(node)));
 }
 

@@ -5,6 +5,7 @@
 
 import { Agent } from "node:http";
 import { parentPort, workerData } from "node:worker_threads";
+import { sleep } from "../../../src/base/async/timer.ts";
 import { call } from "../http-call.ts";
 import { type FromLoad, keyOf, type LoadOptions, now, type ToLoad, valueOf } from "./load-protocol.ts";
 
@@ -41,13 +42,13 @@ async function write(writer: number): Promise<void> {
       newestSentAt = Math.max(newestSentAt, sentAt);
       // Back to its own node, lest all writers gather at one that is about to fail.
       at = writer;
-      if (options.writePauseMs !== undefined) await pause(options.writePauseMs);
+      if (options.writePauseMs !== undefined) await sleep(options.writePauseMs);
       continue;
     }
     const certain = answer === "refused" || (typeof answer === "object" && answer.body.includes('"not-applied"'));
     counts[certain ? "refused" : "unknown"] += 1;
     at += 1;
-    await pause(failurePauseMs);
+    await sleep(failurePauseMs);
   }
 }
 
@@ -60,15 +61,9 @@ async function read(reader: number): Promise<void> {
     if (typeof answer === "object" && (answer.status === 200 || answer.status === 404)) counts.reads += 1;
     else {
       counts.readsFailed += 1;
-      await pause(failurePauseMs);
+      await sleep(failurePauseMs);
     }
   }
-}
-
-function pause(milliseconds: number): Promise<void> {
-  return new Promise((resolve) => {
-    setTimeout(resolve, milliseconds);
-  });
 }
 
 function post(message: FromLoad): void {

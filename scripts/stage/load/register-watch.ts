@@ -3,8 +3,8 @@
  * One key that is written again and again, and read on every node: does any linearizable read go back in time?
  */
 
+import { sleep } from "../../../src/base/async/timer.ts";
 import type { StagedNode } from "../stage.ts";
-import { pause } from "../stage.ts";
 
 export interface RegisterReport {
   readonly written: number;
@@ -56,7 +56,7 @@ export class RegisterWatch {
         this.#acknowledgedRevision = Math.max(this.#acknowledgedRevision, answer.modRevision);
         this.#written += 1;
       }
-      await pause(betweenWritesMs);
+      await sleep(betweenWritesMs);
     }
   }
 
@@ -75,7 +75,7 @@ export class RegisterWatch {
           this.#example ??= `${node.id} answered ${answer.body} of ${answer.modRevision} after ${floor} was acknowledged`;
         }
       }
-      await pause(betweenReadsMs);
+      await sleep(betweenReadsMs);
     }
   }
 }

@@ -4,6 +4,7 @@
  */
 
 import { parseAddress, parseDialledAddress } from "../../base/address/address.ts";
+import { sleep } from "../../base/async/timer.ts";
 import type { Credentials } from "../../base/tls/credentials.ts";
 import { ownCertificateFault } from "../../base/tls/node-identity.ts";
 import { levelOf } from "../../raft/members/configuration.ts";
@@ -131,9 +132,7 @@ export class RaftRunner {
     this.#pump.push({ kind: "handOver" });
     const giveUpAt = this.#now() + (this.#isLeaderOfOthers() ? handOverMs : 0);
     while (this.#isLeaderOfOthers() && this.#now() < giveUpAt) {
-      await new Promise((resolve) => {
-        setTimeout(resolve, handOverPollMs);
-      });
+      await sleep(handOverPollMs);
     }
     clearInterval(this.#ticker);
     this.#watchdog?.stop();

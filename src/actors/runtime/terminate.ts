@@ -3,9 +3,9 @@
  * Terminates the threads of actors, each only when its latch allows it (src/base/async/termination-latch.ts).
  */
 
-import { setTimeout as pause } from "node:timers/promises";
 import type { Worker } from "node:worker_threads";
 import type { TerminationLatch } from "../../base/async/termination-latch.ts";
+import { sleep } from "../../base/async/timer.ts";
 
 /** For a latch as the process exits. It is held for microseconds, longer on a slow disk, and for ever by a thread that died. */
 const exitWaitMsMax = 30_000;
@@ -25,14 +25,14 @@ export function enrolThread(worker: Worker, latch: TerminationLatch): void {
 
 /** Resolves when it has ended. */
 export async function terminateThread(worker: Worker): Promise<void> {
-  while (threads.get(worker)?.close() === false) await pause(1);
+  while (threads.get(worker)?.close() === false) await sleep(1);
   await worker.terminate();
 }
 
 /** Ends them all. False when one goes on after `waitMsMax`: it waits for the system. */
 export async function endThreads(waitMsMax: number): Promise<boolean> {
   const ended = Promise.all([...threads.keys()].map(terminateThread));
-  await Promise.race([ended, new Promise((resolve) => void setTimeout(resolve, waitMsMax))]);
+  await Promise.race([ended, sleep(waitMsMax)]);
   return threads.size === 0;
 }
 

@@ -7,6 +7,7 @@
 import { MessageChannel, type MessagePort, Worker } from "node:worker_threads";
 import type { Remote } from "comlink";
 import { TerminationLatch } from "../../base/async/termination-latch.ts";
+import { sleep } from "../../base/async/timer.ts";
 import type { Credentials } from "../../base/tls/credentials.ts";
 import type { TlsPort } from "../../base/tls/mode.ts";
 import { Edge } from "./channel.ts";
@@ -132,7 +133,10 @@ export class Crew {
     this.#beginToEnd();
     for (const name of order) {
       const { worker, control } = this.#actor(name);
-      await Promise.race([whileAlive(worker, control.stop()).catch(() => undefined), timeout(graceMs)]);
+      await Promise.race([
+        whileAlive(worker, control.stop()).catch(() => undefined),
+        sleep(graceMs, undefined, { background: true }),
+      ]);
     }
     await this.terminate();
   }
@@ -268,7 +272,12 @@ export class Crew {
  * in node_file.cc). A start makes many such calls. So a thread that is starting is first asked to exit between two tasks.
  */
 async function terminateActor({ worker, control, exited, hasStarted }: Actor): Promise<void> {
-  if (!hasStarted()) await Promise.race([control.exit().catch(() => undefined), exited, timeout(exitGraceMs)]);
+  if (!hasStarted())
+    await Promise.race([
+      control.exit().catch(() => undefined),
+      exited,
+      sleep(exitGraceMs, undefined, { background: true }),
+    ]);
   await terminateThread(worker);
 }
 
@@ -291,10 +300,4 @@ function supervisorFor(name: ActorName, handlers: CrewHandlers, started: () => v
     listening: (port) => handlers.listening(name, port),
     log: (level, message, fields) => handlers.log(level, name, message, fields),
   };
-}
-
-function timeout(milliseconds: number): Promise<void> {
-  return new Promise((resolve) => {
-    setTimeout(resolve, milliseconds).unref();
-  });
 }

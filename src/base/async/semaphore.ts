@@ -1,32 +1,79 @@
 /**
  * @module
- * So many at once, the others one after the other in the order they came.
+ * A counting semaphore. Waiters get their permits in order of arrival.
  */
 
-export class Turnstile {
-  readonly #insideMax: number;
-  readonly #waitingMax: number;
-  readonly #waiting: (() => void)[] = [];
-  #inside = 0;
+import { sleep } from "./timer.ts";
 
-  constructor(insideMax: number, waitingMax: number) {
-    this.#insideMax = insideMax;
-    this.#waitingMax = waitingMax;
+/** Offers a permit to a waiter. Returns false if it has stopped waiting. */
+type Waiter = () => boolean;
+
+export class Semaphore {
+  readonly #waitersMax: number;
+  #free: number;
+  /** The queue starts at `#next`: `shift` is slow on a long array. */
+  #waiters: Waiter[] = [];
+  #next = 0;
+
+  constructor(permits: number, waitersMax: number = Number.POSITIVE_INFINITY) {
+    this.#free = permits;
+    this.#waitersMax = waitersMax;
   }
 
-  /** Resolves once the caller is inside, and has to `leave`; undefined when as many wait as may. */
-  enter(): Promise<void> | undefined {
-    if (this.#inside < this.#insideMax) {
-      this.#inside++;
-      return Promise.resolve();
+  /** Takes a permit if one is free now. */
+  tryAcquire(): boolean {
+    if (this.#free === 0) return false;
+    this.#free -= 1;
+    return true;
+  }
+
+  /** Resolves when the caller has a permit. Undefined if the queue is full. */
+  acquire(): Promise<void> | undefined {
+    if (this.tryAcquire()) return Promise.resolve();
+    if (this.#waiters.length - this.#next >= this.#waitersMax) return undefined;
+    return new Promise((resolve) => {
+      this.#waiters.push(() => {
+        resolve();
+        return true;
+      });
+    });
+  }
+
+  /** Resolves with whether the caller got a permit in time. Rejects with the signal's reason. Ignores `waitersMax`. */
+  async acquireWithin(timeoutMs: number, signal: AbortSignal | undefined): Promise<boolean> {
+    if (this.tryAcquire()) return true;
+    let [isWaiting, hasPermit] = [true, false];
+    const until = new Promise<void>((resolve) => {
+      this.#waiters.push(() => {
+        hasPermit = isWaiting;
+        resolve();
+        return hasPermit;
+      });
+    });
+    await sleep(timeoutMs, signal, { until });
+    isWaiting = false;
+    if (hasPermit && signal?.aborted === true) this.release();
+    signal?.throwIfAborted();
+    return hasPermit;
+  }
+
+  release(): void {
+    if (!this.#handOver()) this.#free += 1;
+  }
+
+  /** Gives every waiter a permit, beyond the limit. */
+  admitAll(): void {
+    while (this.#next < this.#waiters.length) this.#handOver();
+  }
+
+  /** Gives a permit to the first waiter. False if there is none. */
+  #handOver(): boolean {
+    let isTaken = false;
+    while (!isTaken && this.#next < this.#waiters.length) isTaken = this.#waiters[this.#next++]?.() === true;
+    if (this.#next > this.#waiters.length / 2) {
+      this.#waiters = this.#waiters.slice(this.#next);
+      this.#next = 0;
     }
-    if (this.#waiting.length >= this.#waitingMax) return undefined;
-    return new Promise((resolve) => this.#waiting.push(resolve));
-  }
-
-  leave(): void {
-    const next = this.#waiting.shift();
-    if (next === undefined) this.#inside--;
-    else next();
+    return isTaken;
   }
 }

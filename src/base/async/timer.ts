@@ -17,28 +17,28 @@ export function startBackgroundTimer(fired: () => void, ms: number): Timer {
   return timer;
 }
 
-export interface PauseOptions {
-  /** Whether the program may end meanwhile. Default false. */
+export interface SleepOptions {
+  /** Whether the program may exit during the sleep. Default false. */
   readonly background?: boolean | undefined;
-  /** Ends the pause when it settles. */
+  /** Ends the sleep when it settles. */
   readonly until?: Promise<unknown>;
 }
 
-/** Rejects with the signal's reason. */
-export function pause(ms: number, signal?: AbortSignal, { background, until }: PauseOptions = {}): Promise<void> {
-  return new Promise((resolve, reject) => {
+/** Resolves after `ms`, or as soon as `signal` aborts. Never rejects. */
+export function sleep(ms: number, signal?: AbortSignal, { background, until }: SleepOptions = {}): Promise<void> {
+  return new Promise((resolve) => {
     const start = background === true ? startBackgroundTimer : setTimeout;
     const end = (): void => {
       clearTimeout(timer);
-      undo();
+      unsubscribe();
       resolve();
     };
     const timer = start(end, ms);
-    until?.then(end, end);
-    const undo = onAbort(signal, () => {
+    const unsubscribe = onAbort(signal, () => {
       clearTimeout(timer);
-      reject(signal?.reason as Error);
+      resolve();
     });
+    until?.then(end, end);
   });
 }
 

@@ -4,7 +4,7 @@
  */
 
 import { onAbort } from "../../base/async/abort.ts";
-import { pause, startBackgroundTimer } from "../../base/async/timer.ts";
+import { sleep, startBackgroundTimer } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { isError } from "../../base/errors/caught.ts";
 import { isPassing } from "../call/call.ts";
@@ -159,7 +159,8 @@ export class ChangeFeed {
       }
       const pauseMs = Math.min(pauseMsMin * 2 ** failures, pauseMsMax) * (1 - Math.random() / 2);
       failures += 1;
-      await pause(pauseMs, this.#ending.signal, { background: true });
+      await sleep(pauseMs, this.#ending.signal, { background: true });
+      this.#ending.signal.throwIfAborted();
     }
   }
 

@@ -7,6 +7,7 @@
  */
 
 import { onAbort } from "../../base/async/abort.ts";
+import { sleep } from "../../base/async/timer.ts";
 import { type CacheTally, type Loaded, ReadThrough } from "../../base/cache/read-through.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { DeleteOptions, PutOptions } from "../api/put.ts";
@@ -163,7 +164,7 @@ export class StoreCache<Value = Uint8Array> implements AsyncDisposable {
         maxAgeMs = cause instanceof BalsaError && cause.code === "BAD_REQUEST" ? undefined : watchAgeMsMax;
       }
       this.#setFollowing(false);
-      await new Promise((resolve) => setTimeout(resolve, pauseMs).unref());
+      await sleep(pauseMs, undefined, { background: true });
     }
   }
 

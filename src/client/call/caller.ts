@@ -3,7 +3,8 @@
  * Brings calls to the cluster: from node to node, within one deadline, again where that is safe.
  */
 
-import { pause, startBackgroundTimer } from "../../base/async/timer.ts";
+import { Semaphore } from "../../base/async/semaphore.ts";
+import { sleep, startBackgroundTimer } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { OptionError } from "../support/option-error.ts";
@@ -21,7 +22,6 @@ import type { Transport } from "../transport/transport.ts";
 import { after, type Call, expectationFields, isPassing, mayRepeat, nameFields, settles } from "./call.ts";
 import { ClusterTracker, type KnownCluster } from "./known-cluster.ts";
 import { errorOf, gatewayFailureOf } from "./response.ts";
-import { Places } from "./semaphore.ts";
 import { freshKey, type Repetition } from "./write-names.ts";
 
 export interface CallerOptions {
@@ -62,9 +62,9 @@ export class Caller {
   readonly #transport: Transport;
   readonly #credentials: Readonly<Record<string, string>>;
   readonly #closing = new AbortController();
-  readonly #places = new Places(callsMax);
+  readonly #places = new Semaphore(callsMax);
   /** For calls that wait by design, so that no other call queues behind them. */
-  readonly #waitingPlaces = new Places(callsMax);
+  readonly #waitingPlaces = new Semaphore(callsMax);
 
   constructor({ transport, endpoints, timeoutMs, roundsMax, token }: CallerOptions) {
     this.#transport = transport;
@@ -83,13 +83,13 @@ export class Caller {
     if (call.urgent === true) return await this.#run(call, deadline, exchange);
     const waits = call.waits === true || (call.minRevision ?? 0) > 0;
     const places = waits ? this.#waitingPlaces : this.#places;
-    if (!places.take() && !(await places.wait(deadline - performance.now(), call.signal))) {
+    if (!places.tryAcquire() && !(await places.acquireWithin(deadline - performance.now(), call.signal))) {
       const detail = `no time was left to ask a node: ${callsMax} other calls of this client were under way`;
       throw new BalsaError("TIMEOUT", detail, "not-applied");
     }
     let hasPlace = true;
     const release = (): void => {
-      if (hasPlace) places.give();
+      if (hasPlace) places.release();
       hasPlace = false;
     };
     const timer = waits ? startBackgroundTimer(release, waitingCountsMs) : undefined;
@@ -120,8 +120,8 @@ export class Caller {
   close(): void {
     this.#closing.abort(new Error("this client is closed"));
     this.#transport.close();
-    this.#places.open();
-    this.#waitingPlaces.open();
+    this.#places.admitAll();
+    this.#waitingPlaces.admitAll();
   }
 
   #deadlineOf({ timeoutMs = this.#timeoutMs }: Call): number {
@@ -154,7 +154,10 @@ export class Caller {
     for (let attempt = 0; attempt < count * this.#roundsMax; attempt++) {
       const leftMs = Math.ceil(deadline - performance.now() - pauseMs);
       if (leftMs <= 0 || this.closed) break;
-      if (pauseMs > 0) await pause(pauseMs, call.signal, call);
+      if (pauseMs > 0) {
+        await sleep(pauseMs, call.signal, call);
+        call.signal?.throwIfAborted();
+      }
       const repeats = count > 1 && repetition.kind !== "once";
       const shareMs = repeats ? Math.max(Math.ceil(leftMs / 2), Math.min(leftMs, shareMsMin)) : leftMs;
       if (cluster?.replaced.aborted === true) throw replacedError(call, cluster, failures.doubt);
@@ -195,7 +198,8 @@ export class Caller {
   }
 
   async #follow(follows: Promise<unknown>, { signal, timeoutMs = this.#timeoutMs }: Call): Promise<void> {
-    await pause(timeoutMs / 2, signal, { until: follows });
+    await sleep(timeoutMs / 2, signal, { until: follows });
+    signal?.throwIfAborted();
   }
 
   async #try<A extends Answer | OpenAnswer>(index: number, call: Call, times: Times, send: Send<A>): Promise<Ended<A>> {

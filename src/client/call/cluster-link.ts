@@ -4,7 +4,7 @@
  * seen.
  */
 
-import { pause } from "../../base/async/timer.ts";
+import { sleep } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { bytesOf } from "../support/bytes.ts";
 import type { Answer, OpenAnswer } from "../transport/exchange.ts";
@@ -86,7 +86,7 @@ export class ClusterLink {
    * a limited time only.
    */
   writesFollow(started: Promise<unknown>): void {
-    const begun = pause(followMsMax, undefined, { background: true, until: started });
+    const begun = sleep(followMsMax, undefined, { background: true, until: started });
     const all = Promise.all([this.#watchesBegin, begun]).then(() => {
       if (this.#watchesBegin === all) this.#watchesBegin = undefined;
     });

@@ -8,8 +8,8 @@
 
 import { readdir, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { setTimeout } from "node:timers/promises";
 import type { Board } from "../../actors/runtime/shared-counters.ts";
+import { sleep } from "../../base/async/timer.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import type { BalsaClient } from "../../client/balsa-client.ts";
 import { openModeWarning } from "../../storage/backup/open-mode.ts";
@@ -38,7 +38,7 @@ export interface WallClock {
 
 const processClock: WallClock = {
   now: () => Date.now(),
-  pause: (ms, signal) => setTimeout(ms, undefined, { signal, ref: false }).catch(() => undefined),
+  pause: (ms, signal) => sleep(ms, signal, { background: true }),
 };
 
 /** After a failure; a leader is elected long before. */

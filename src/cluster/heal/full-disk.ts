@@ -5,6 +5,7 @@
  * LevelDB refuses every write after one that failed, until it is opened again. So a new start is needed in any case.
  */
 
+import { sleep } from "../../base/async/timer.ts";
 import { diskSpaceOf, isDiskFull } from "../../storage/disk/disk-space.ts";
 import { reserveOf } from "../../storage/disk/reserve.ts";
 import { isLoss } from "../join/loss.ts";
@@ -36,23 +37,11 @@ export async function spaceIn(
 ): Promise<void> {
   let isTold = false;
   while (!signal.aborted) {
-    await pause(waitMs, signal);
+    await sleep(waitMs, signal);
     const missing = await missingBytes(directory);
     if (missing === 0) return;
     const mebibytes = Math.ceil(missing / 1024 / 1024);
     if (!isTold) say(`free ${mebibytes} MiB more on the disk of ${directory}: then this node starts again by itself`);
     isTold = true;
   }
-}
-
-function pause(milliseconds: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const end = (): void => {
-      clearTimeout(timer);
-      signal.removeEventListener("abort", end);
-      resolve();
-    };
-    const timer = setTimeout(end, milliseconds);
-    signal.addEventListener("abort", end);
-  });
 }

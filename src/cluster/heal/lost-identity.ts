@@ -5,7 +5,7 @@
 
 import { readFile, realpath } from "node:fs/promises";
 import { join } from "node:path";
-import { setTimeout } from "node:timers/promises";
+import { sleep } from "../../base/async/timer.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { type Beginning, type DataDirectory, layOut, newIncarnation } from "../../storage/directory/data-directory.ts";
 import { requireReadable } from "../../storage/directory/readable.ts";
@@ -82,7 +82,7 @@ async function findPlace(
     if (found !== null && place === null) return null;
     if (found?.hasLeader === true && place !== null) return { clusterId: found.clusterId, begin: place };
     if (!isSaid) onWait();
-    await setTimeout(pollMs, undefined, signal === undefined ? {} : { signal }).catch(() => undefined);
+    await sleep(pollMs, signal);
   }
   return null;
 }

@@ -5,6 +5,7 @@
  */
 
 import { readFile } from "node:fs/promises";
+import { sleep } from "../../base/async/timer.ts";
 import { StorageError } from "../../base/errors/balsa-error.ts";
 import { errorCode, removeDurably, writeFileDurably } from "../../storage/disk/files.ts";
 
@@ -15,9 +16,7 @@ import { errorCode, removeDurably, writeFileDurably } from "../../storage/disk/f
 export async function renewVoteHold(file: string, voteHoldMs: number): Promise<void> {
   const before = await readVoteHold(file);
   if (before === voteHoldMs) return;
-  await new Promise((resolve) => {
-    setTimeout(resolve, before);
-  });
+  await sleep(before);
   if (voteHoldMs === 0) await removeDurably(file);
   else await writeFileDurably(file, Buffer.from(`${voteHoldMs}\n`));
 }

@@ -4,8 +4,8 @@
  * all of them are.
  */
 
-import { setTimeout } from "node:timers/promises";
 import type { PeerPlace } from "../../actors/runtime/context.ts";
+import { sleep } from "../../base/async/timer.ts";
 import type { LogLine } from "../options/options.ts";
 import { detailOf } from "./http-exchange.ts";
 import { type KnownMember, membersIn } from "./listed-members.ts";
@@ -75,7 +75,7 @@ export async function announce(here: Whereabouts, surroundings: Surroundings): P
       return;
     }
     isCaughtUp = await isReady(calls, ownPlace, signal);
-    await pause(retryMs, signal);
+    await sleep(retryMs, signal);
   }
 }
 
@@ -159,12 +159,7 @@ async function membersKnownAt(calls: NodeCalls, node: NodePlace, signal: AbortSi
     const answer = await asked.catch(() => null);
     const members = membersIn(answer);
     if (members.length > 0) return members;
-    await pause(pollMs, signal);
+    await sleep(pollMs, signal);
   }
   return [];
-}
-
-/** Ends early when `signal` aborts. */
-async function pause(milliseconds: number, signal: AbortSignal): Promise<void> {
-  await setTimeout(milliseconds, undefined, { signal }).catch(() => undefined);
 }

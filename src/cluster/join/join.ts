@@ -4,7 +4,7 @@
  * until it is told that it has.
  */
 
-import { setTimeout } from "node:timers/promises";
+import { sleep } from "../../base/async/timer.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { isError, messageOf } from "../../base/errors/caught.ts";
 import { detailOf } from "./http-exchange.ts";
@@ -46,7 +46,7 @@ export async function clusterIdAt(calls: NodeCalls, url: string, log: Say, signa
     if (end.aborted) break;
     lastWhy = answer.whyNot;
     say(`no node answers at ${url}, which this node was told to join (${lastWhy}); trying again`);
-    await pause(end);
+    await sleep(retryMs, end);
   }
   throw new StartError(`no node answered at ${url}, which this node was told to join: ${lastWhy}`);
 }
@@ -105,7 +105,7 @@ export async function join(
     const why = await tryToJoin(calls, url, request, signal).finally(() => clearInterval(slow));
     if (why === null) return;
     if (!signal.aborted) say(why);
-    await pause(signal);
+    await sleep(retryMs, signal);
   }
 }
 
@@ -117,11 +117,6 @@ function withoutRepeats(log: Say): Say {
     last = { why, atMs: nowMs };
     log(why);
   };
-}
-
-/** Over at once when `signal` aborts. */
-async function pause(signal: AbortSignal): Promise<void> {
-  await setTimeout(retryMs, undefined, { signal }).catch(() => undefined);
 }
 
 /** Null when joined; otherwise why not yet. */

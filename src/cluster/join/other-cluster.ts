@@ -4,7 +4,7 @@
  * and its peers are not up yet.
  */
 
-import { setTimeout } from "node:timers/promises";
+import { sleep } from "../../base/async/timer.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import type { Beginning } from "../../storage/directory/data-directory.ts";
 import type { Words } from "../options/words.ts";
@@ -48,7 +48,7 @@ export async function findCluster(
     const [found] = others;
     if (named === undefined && closed?.status === "rejected") throw closed.reason;
     if (named !== undefined || found === undefined || performance.now() >= endMs) return named ?? found ?? null;
-    await setTimeout(pollMs);
+    await sleep(pollMs);
   }
 }
 
@@ -145,6 +145,6 @@ export async function yieldToOlderCluster(founder: Founder): Promise<void> {
           "other on an empty directory with --join",
       );
     }
-    await setTimeout(pollMs, undefined, { signal }).catch(() => undefined);
+    await sleep(pollMs, signal);
   }
 }

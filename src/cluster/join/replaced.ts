@@ -4,7 +4,7 @@
  * may still ask it, and get what is out of date.
  */
 
-import { setTimeout } from "node:timers/promises";
+import { sleep } from "../../base/async/timer.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import type { JsonAnswer } from "./http-exchange.ts";
 import { membersIn } from "./listed-members.ts";
@@ -31,7 +31,7 @@ export async function endWhenReplaced(place: Place): Promise<void> {
   const { own, silenceMs, signal, id, clusterId } = place;
   let isUnready = false;
   while (!signal.aborted) {
-    await setTimeout(silenceMs, undefined, { signal, ref: false }).catch(() => undefined);
+    await sleep(silenceMs, signal, { background: true });
     const wasUnready = isUnready;
     isUnready = (await ask(place, own, "readyz"))?.status !== 200;
     if (!wasUnready || !isUnready) continue;

@@ -5,6 +5,7 @@
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { type Socket, Server as TcpServer } from "node:net";
+import { sleep } from "../../base/async/timer.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import type { Credentials } from "../../base/tls/credentials.ts";
 import type { NamedCounts } from "../cache/groups.ts";
@@ -148,9 +149,7 @@ export class HttpServer {
     for (const [socket, connection] of this.#connections)
       if (connection.hasAsked && !isBusy(socket, connection)) socket.destroy();
     const until = performance.now() + graceMs;
-    while (this.#isBusy() && performance.now() < until) {
-      await new Promise((resolve) => setTimeout(resolve, drainPollMs));
-    }
+    while (this.#isBusy() && performance.now() < until) await sleep(drainPollMs);
     this.#server.close();
     for (const [socket] of this.#connections) socket.destroy();
     await closed;

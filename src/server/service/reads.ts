@@ -4,7 +4,7 @@
  */
 
 import type { Outcome } from "../../actors/ingress/request.ts";
-import { Turnstile } from "../../base/async/semaphore.ts";
+import { Semaphore } from "../../base/async/semaphore.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Asked } from "../../kv/permission.ts";
 import { MomentClosedError, type StateMoment, type StateView } from "../../kv/state-view.ts";
@@ -41,7 +41,7 @@ export interface MomentAsk {
   /** What of the state it reads. Judged now, and again when it is read. */
   readonly asked: Asked;
   /** Whom it waits behind, where these are not the other reads. */
-  readonly turnstile?: Turnstile;
+  readonly turnstile?: Semaphore;
 }
 
 interface PendingMoment {
@@ -49,16 +49,16 @@ interface PendingMoment {
   readonly onMoment: OnMoment;
   readonly asked: Asked;
   readonly deadlineMs: number;
-  readonly turnstile: Turnstile;
+  readonly turnstile: Semaphore;
 }
 
 export class MomentReads {
   readonly #requests: PendingRequests;
-  readonly #turnstile: Turnstile;
+  readonly #turnstile: Semaphore;
 
   constructor(requests: PendingRequests) {
     this.#requests = requests;
-    this.#turnstile = new Turnstile(readingMax, requests.options.connectionsMax);
+    this.#turnstile = new Semaphore(readingMax, requests.options.connectionsMax);
   }
 
   /** Reads once the state is as recent as asked. Throws BAD_REQUEST. */
@@ -86,13 +86,13 @@ export class MomentReads {
 
   #begin(exchange: Exchange, read: PendingMoment): void {
     const { turnstile } = read;
-    const entered = turnstile.enter();
+    const entered = turnstile.acquire();
     if (entered === undefined)
       throw new BalsaError("OVERLOADED", "this node makes as many lists and streams as it takes");
     entered
       .then(() => this.#read(exchange, read))
       .catch((error: unknown) => this.#requests.fail(exchange, error))
-      .finally(() => turnstile.leave());
+      .finally(() => turnstile.release());
   }
 
   async #read(exchange: Exchange, { level, deadlineMs, onMoment, asked }: PendingMoment): Promise<void> {

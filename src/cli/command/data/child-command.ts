@@ -5,6 +5,7 @@
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { constants } from "node:os";
+import { sleep } from "../../../base/async/timer.ts";
 
 /** As `env`, `timeout` and shells have them. */
 const notExecutableCode = 126;
@@ -66,9 +67,7 @@ export class ChildCommand {
     const untilMs = performance.now() + graceMs;
     let gone = !this.#send("SIGTERM");
     while (!gone && performance.now() < untilMs) {
-      await new Promise((resolve) => {
-        setTimeout(resolve, goneEveryMs);
-      });
+      await sleep(goneEveryMs);
       gone = this.#hasGroup ? !this.#send(0) : !this.#running;
     }
     if (!gone) this.#send("SIGKILL");

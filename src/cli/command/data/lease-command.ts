@@ -3,8 +3,8 @@
  * `balsa lease grant|keepalive|list|get|revoke`.
  */
 
-import { setTimeout as pause } from "node:timers/promises";
 import { InvalidArgumentError } from "commander";
+import { sleep } from "../../../base/async/timer.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import type { Lease } from "../../../client/api/leases.ts";
 import type { BalsaClient } from "../../../client/balsa-client.ts";
@@ -85,7 +85,7 @@ async function keepAlive(client: BalsaClient, id: string, flags: Flags, progress
       failing = true;
       progress.text = text;
     }
-    await pause(pauseMs, undefined, { signal }).catch(() => undefined);
+    await sleep(pauseMs, signal);
   }
   return 0;
 }

@@ -3,7 +3,7 @@
  * `balsa lock`: waits for a lock, runs a command while it is held, and hands on how that ended.
  */
 
-import { setTimeout as pause } from "node:timers/promises";
+import { sleep } from "../../../base/async/timer.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { messageOf } from "../../../base/errors/caught.ts";
 import type { BalsaClient } from "../../../client/balsa-client.ts";
@@ -70,7 +70,7 @@ async function acquire(
         if (performance.now() >= untilMs) throw whyNot(cause, name, waitMs ?? 0);
         if (!isPassing(cause) && cause.code !== "LEASE_NOT_FOUND") throw cause;
       }
-      await pause(pauseMs, undefined, { signal }).catch(() => undefined);
+      await sleep(pauseMs, signal);
     }
   } finally {
     acquired.abort();
@@ -129,7 +129,7 @@ async function hold(lock: Lock, flags: Flags, interrupted: AbortSignal): Promise
 /** Keeps the process alive: the signals of a lock do not. */
 async function firstOf(signals: readonly AbortSignal[]): Promise<void> {
   const first = AbortSignal.any([...signals]);
-  await pause(2 ** 31 - 1, undefined, { signal: first }).catch(() => undefined);
+  await sleep(2 ** 31 - 1, first);
   if (!first.aborted) await firstOf(signals);
 }
 

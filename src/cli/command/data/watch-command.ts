@@ -4,7 +4,7 @@
  */
 
 import { isUtf8 } from "node:buffer";
-import { setTimeout as pause } from "node:timers/promises";
+import { sleep } from "../../../base/async/timer.ts";
 import type { Change } from "../../../client/api/change.ts";
 import { base64Of } from "../../../client/support/base64.ts";
 import { textOf } from "../../../client/support/bytes.ts";
@@ -93,7 +93,7 @@ class ChangeRunner {
       const resume = `--since ${this.#doneId ?? change.revision - 1} begins with this change`;
       if (onFailure === "retry" && !interrupted.aborted) {
         complain(change, code, `running it again in ${pauseMs / 1_000} s`);
-        await pause(pauseMs, undefined, { signal: interrupted }).catch(() => undefined);
+        await sleep(pauseMs, interrupted);
         if (!interrupted.aborted) continue;
       }
       complain(change, code, resume);

@@ -3,6 +3,7 @@
  * Says when no node answers a command that runs for long, and when one does again.
  */
 
+import { sleep } from "../../../base/async/timer.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import type { BalsaClient } from "../../../client/balsa-client.ts";
 
@@ -23,7 +24,7 @@ export async function reportSilence(client: BalsaClient, signal: AbortSignal): P
       process.stderr.write(`balsa: no node answers (${reasons.join("; ")}); trying until one does, or Ctrl-C\n`);
     } else if (reasons === undefined && silent) process.stderr.write("balsa: a node answers again\n");
     silent = reasons !== undefined;
-    await passing(silent ? askSilentEveryMs : askEveryMs, signal);
+    await sleep(silent ? askSilentEveryMs : askEveryMs, signal, { background: true });
   }
 }
 
@@ -44,18 +45,4 @@ async function reasonsOfSilence(client: BalsaClient, signal: AbortSignal): Promi
 
 function isSilence({ code }: BalsaError): boolean {
   return code === "UNREACHABLE" || code === "CONNECTION_LOST" || code === "TIMEOUT";
-}
-
-/** Keeps no process alive. */
-function passing(ms: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const timer = setTimeout(done, ms);
-    timer.unref();
-    signal.addEventListener("abort", done, { once: true });
-    function done(): void {
-      clearTimeout(timer);
-      signal.removeEventListener("abort", done);
-      resolve();
-    }
-  });
 }

@@ -3,7 +3,7 @@
  * `GET /snapshot`: all keys and leases as of one revision, as a file to keep, while writes go on.
  */
 
-import { Turnstile } from "../../../base/async/semaphore.ts";
+import { Semaphore } from "../../../base/async/semaphore.ts";
 import { MomentClosedError } from "../../../kv/state-view.ts";
 import { backupPieces } from "../../../storage/backup/pieces.ts";
 import { giveWay, type MomentReads, momentHeaders, type ReadMoment } from "../../service/reads.ts";
@@ -22,7 +22,7 @@ const backupMsMax = 2 * 60 * 60 * 1000;
 export class Backups {
   readonly #requests: PendingRequests;
   readonly #moments: MomentReads;
-  readonly #turnstile = new Turnstile(backupsMax, 0);
+  readonly #turnstile = new Semaphore(backupsMax, 0);
 
   constructor(requests: PendingRequests, moments: MomentReads) {
     this.#requests = requests;

@@ -4,7 +4,7 @@
  */
 
 import type { ByteBudget } from "../../../base/async/byte-budget.ts";
-import { Turnstile } from "../../../base/async/semaphore.ts";
+import { Semaphore } from "../../../base/async/semaphore.ts";
 import { successorOf } from "../../../kv/rows/keys.ts";
 import type { KeyItem } from "../../../kv/rows/record.ts";
 import type { RangeCursor } from "../../../kv/state-view.ts";
@@ -36,7 +36,7 @@ export class KeyLists {
   readonly #requests: PendingRequests;
   readonly #moments: MomentReads;
   readonly #pages: ByteBudget;
-  readonly #streams = new Turnstile(streamsMax, 0);
+  readonly #streams = new Semaphore(streamsMax, 0);
 
   constructor(requests: PendingRequests, moments: MomentReads, pages: ByteBudget) {
     this.#requests = requests;

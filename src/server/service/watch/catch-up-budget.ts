@@ -11,7 +11,7 @@
  */
 
 import { setTimeout } from "node:timers/promises";
-import { Turnstile } from "../../../base/async/semaphore.ts";
+import { Semaphore } from "../../../base/async/semaphore.ts";
 import type { Watcher } from "./watcher.ts";
 
 /** What is left untaken is measured anew no more often than this: it shrinks by itself. */
@@ -23,7 +23,7 @@ export class PastRoom {
   readonly #untaken = new Map<Watcher, number>();
   #total = 0;
   #lookedAtMs = Number.NEGATIVE_INFINITY;
-  readonly #line = new Turnstile(1, Number.POSITIVE_INFINITY);
+  readonly #line = new Semaphore(1);
   #waiting = 0;
 
   constructor(bytesMax: number) {
@@ -59,7 +59,7 @@ export class PastRoom {
   /** Resolves once `watcher`, whose client has taken everything, may be given as many bytes, or has ended. */
   async wait(watcher: Watcher, bytes: number): Promise<void> {
     this.#waiting++;
-    await this.#line.enter();
+    await this.#line.acquire();
     try {
       while (!watcher.ended && !this.#hasRoom(watcher, bytes)) {
         for (const other of this.#untaken.keys()) if (other.untaken > this.share) other.hurry();
@@ -68,7 +68,7 @@ export class PastRoom {
       }
     } finally {
       this.#waiting--;
-      this.#line.leave();
+      this.#line.release();
     }
   }
 

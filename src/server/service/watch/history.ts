@@ -4,7 +4,7 @@
  * joins the feed that all others share.
  */
 
-import { Turnstile } from "../../../base/async/semaphore.ts";
+import { Semaphore } from "../../../base/async/semaphore.ts";
 import { Slice } from "../../../base/async/time-slice.ts";
 import { afterRevision } from "../../../kv/rows/keys.ts";
 import type { ChangesRead } from "../../../kv/state-view.ts";
@@ -26,7 +26,7 @@ export class WatchHistory {
   readonly #backend: Backend;
   readonly #feed: WatchFeed;
   readonly #room: PastRoom;
-  readonly #readers = new Turnstile(readsMax, Number.POSITIVE_INFINITY);
+  readonly #readers = new Semaphore(readsMax);
 
   constructor(backend: Backend, feed: WatchFeed, room: PastRoom) {
     this.#backend = backend;
@@ -54,13 +54,13 @@ export class WatchHistory {
       while (this.#feed.reading !== null) await this.#feed.reading;
       if (watcher.ended || this.#feed.join(watcher, caughtUp)) return;
       await watcher.drained();
-      await this.#readers.enter();
+      await this.#readers.acquire();
       let step: Step;
       try {
         if (watcher.ended) return;
         step = await this.#step(watcher);
       } finally {
-        this.#readers.leave();
+        this.#readers.release();
       }
       caughtUp = step.kind === "given" && step.caughtUp;
       // What its own client leaves untaken it waits for by itself, not in line with others.
