@@ -6,8 +6,8 @@
 
 import { sleep } from "../../src/base/async/timer.ts";
 import type { LoadTool } from "../stage/load/scenario.ts";
+import { processorMs } from "../stage/machine-load.ts";
 import type { Say } from "../stage/narrator.ts";
-import { processorMs } from "../stage/processor-time.ts";
 import { leaderOf, type Stage, type StagedNode } from "../stage/stage.ts";
 import type { ComparedSlices, Slice } from "./comparison.ts";
 import { isPut, prefill, type Target, targetsAt, warmUpOf } from "./target.ts";

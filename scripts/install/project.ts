@@ -9,7 +9,6 @@ import { messageOf } from "../../src/base/errors/caught.ts";
 import { runCommand } from "./command.ts";
 import { commonProgram, typedProgram } from "./program.ts";
 import type { Source } from "./source.ts";
-import { compilerOptionsOf, typesCases } from "./types.ts";
 import type { Way } from "./ways.ts";
 
 const installMsMax = 600_000;
@@ -88,4 +87,32 @@ async function toolOf({ tool }: Way, { directory }: Source): Promise<readonly st
   }
   const command = join(cwd, "node_modules", tool.command);
   return /\.[cm]?js$/.test(command) ? [process.execPath, command] : [command];
+}
+
+/** One module resolution mode in which TypeScript must find the package's types. */
+export interface TypesCase {
+  readonly module: string;
+  readonly resolution: string;
+  readonly packageType: "module" | "commonjs";
+  /** TypeScript 7 has dropped the resolution of Node 10. */
+  readonly typescript: 5 | 7;
+}
+
+/**
+ * `node16` in CommonJS is missing: there TypeScript assumes a Node whose `require` takes no ES modules. `nodenext` and
+ * `node20` know better.
+ */
+const typesCases: readonly TypesCase[] = [
+  { module: "commonjs", resolution: "node10", packageType: "commonjs", typescript: 5 },
+  { module: "esnext", resolution: "node10", packageType: "module", typescript: 5 },
+  { module: "node16", resolution: "node16", packageType: "module", typescript: 7 },
+  { module: "nodenext", resolution: "nodenext", packageType: "module", typescript: 7 },
+  { module: "nodenext", resolution: "nodenext", packageType: "commonjs", typescript: 7 },
+  { module: "esnext", resolution: "bundler", packageType: "module", typescript: 7 },
+  { module: "esnext", resolution: "bundler", packageType: "commonjs", typescript: 7 },
+];
+
+function compilerOptionsOf({ module, resolution }: TypesCase): readonly string[] {
+  const options = ["--noEmit", "--strict", "--skipLibCheck", "false", "--target", "es2022", "--types", "node"];
+  return [...options, "--module", module, "--moduleResolution", resolution, "typed.ts"];
 }

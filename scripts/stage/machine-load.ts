@@ -1,6 +1,6 @@
 /**
  * @module
- * How busy other programs keep this machine: figures that are measured beside them say little.
+ * Processor use: by one process, and by the other programs on this machine. Figures measured on a busy machine say little.
  */
 
 import { readFileSync } from "node:fs";
@@ -74,4 +74,23 @@ function ownMs(): number {
   }
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
   return fields.slice(11, 15).reduce((sum, ticks) => sum + Number(ticks) * msPerTick, 0);
+}
+
+/** What /proc counts processor time in. */
+const ticksPerSecond = 100;
+
+/** Milliseconds, of all its threads since it began; in steps of 10. NaN where the system does not tell, or the process is gone. */
+export function processorMs(pid: number): number {
+  let stat: string;
+  try {
+    stat = readFileSync(`/proc/${pid}/stat`, "utf8");
+  } catch {
+    return Number.NaN;
+  }
+  // The name of the program, which may hold anything, ends with the last parenthesis; user and system time follow.
+  const [user = "0", system = "0"] = stat
+    .slice(stat.lastIndexOf(")") + 2)
+    .split(" ")
+    .slice(11, 13);
+  return ((Number(user) + Number(system)) * 1_000) / ticksPerSecond;
 }

@@ -44,7 +44,7 @@ export {
 export type { CallOptions, WriteOptions } from "./call/call.ts";
 export type { KeyRange, Order, ReadLevel, ReadOptions } from "./call/range.ts";
 export type { ElectionOptions, ListOptions, PageOptions, QueueOptions, WatchOptions } from "./check/call-options.ts";
+export type { TlsOptions } from "./check/client-options.ts";
 export type { Leader, Leadership } from "./recipes/election.ts";
 export type { Lock } from "./recipes/lock.ts";
 export { type KeyLike, textOf } from "./support/bytes.ts";
-export type { TlsOptions } from "./support/tls-options.ts";

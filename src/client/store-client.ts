@@ -45,10 +45,9 @@ import {
   type WatchOptions,
 } from "./check/call-options.ts";
 import { type ClientOptions, checkClientOptions } from "./check/client-options.ts";
-import { checkPairs } from "./check/pairs.ts";
 import { checkRange } from "./check/range.ts";
 import { checkTransaction } from "./check/transaction.ts";
-import { checkBytes, checkKey, checkName, checkRevision } from "./check/value.ts";
+import { checkBytes, checkKey, checkName, checkPairs, checkRevision } from "./check/value.ts";
 import { elect, type Leader, type Leadership, leaderOf } from "./recipes/election.ts";
 import { type Lock, lock } from "./recipes/lock.ts";
 import { bytesOf, type KeyLike, keyPath, textOf } from "./support/bytes.ts";

@@ -12,7 +12,7 @@ import type {
   StoreConfig,
 } from "../actors/protocol/config.ts";
 import type { ActorName } from "../actors/runtime/context.ts";
-import { originUrl } from "../base/cache/origin-url.ts";
+import { originUrl } from "../base/cache/group-rules.ts";
 import type { Beginning, DataDirectory } from "../storage/directory/data-directory.ts";
 import type { NodeCredentials } from "./host/node-credentials.ts";
 import type { ConnectionBounds } from "./host/open-files.ts";

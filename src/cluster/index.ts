@@ -16,10 +16,18 @@ export {
 } from "../client/balsa-client.ts";
 export type { ReadLevel, ReadOptions } from "../client/call/range.ts";
 export { type KeyLike, textOf } from "../client/support/bytes.ts";
-export type { BackupPlan } from "./options/backup-plan.ts";
-export type { CacheOptions, LoadCached, ProgramCaches } from "./options/cache-options.ts";
 export type { Cluster, ClusterOptions } from "./options/cluster-options.ts";
-export type { BalsaNode, Begin, LogLine, NodeStanding, StartOptions } from "./options/options.ts";
+export type {
+  BackupPlan,
+  BalsaNode,
+  Begin,
+  CacheOptions,
+  LoadCached,
+  LogLine,
+  NodeStanding,
+  ProgramCaches,
+  StartOptions,
+} from "./options/options.ts";
 export type { NodeOptions } from "./options/public-node-options.ts";
 export { startCluster } from "./start-cluster.ts";
 export { startNode } from "./start-node.ts";

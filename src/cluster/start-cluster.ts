@@ -10,16 +10,15 @@ import { sleep } from "../base/async/timer.ts";
 import { BalsaError, StartError } from "../base/errors/balsa-error.ts";
 import { isErrorCode } from "../base/errors/codes.ts";
 import type { BalsaClient } from "../client/balsa-client.ts";
-import { newLocalToken } from "./host/local-access.ts";
-import { makeOwnClient } from "./host/own-client.ts";
+import { makeOwnClient, newLocalToken } from "./host/local-access.ts";
 import { removeDirectory, temporaryDirectory } from "./host/temporary-directory.ts";
 import { NodeLinks } from "./node-links.ts";
 import { checkGroups, checkId, checkLink } from "./options/check-arguments.ts";
 import { checkClusterOptions } from "./options/check-options.ts";
 import type { Cluster, ClusterOptions } from "./options/cluster-options.ts";
 import { shown } from "./options/expectation.ts";
+import { programWords } from "./options/option-names.ts";
 import type { BalsaNode, StartOptions } from "./options/options.ts";
-import { programWords } from "./options/words.ts";
 import type { RunningNode } from "./running-node.ts";
 import { startNodeIn } from "./start-node-in.ts";
 

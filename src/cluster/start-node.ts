@@ -4,8 +4,8 @@
  */
 
 import { checkNodeOptions } from "./options/check-options.ts";
+import { flagWords } from "./options/option-names.ts";
 import type { BalsaNode, NodeOptions, StartOptions } from "./options/options.ts";
-import { flagWords } from "./options/words.ts";
 import { alone, startNodeIn } from "./start-node-in.ts";
 
 /**

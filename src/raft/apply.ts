@@ -4,10 +4,10 @@
  */
 
 import { assert, itemAt } from "./assert.ts";
-import { askEntries } from "./log/ask-entries.ts";
 import { appliableIndex, bytesOf, sliceLog } from "./log/log.ts";
 import { termAt } from "./log/term-runs.ts";
 import { onConfigurationApplied } from "./members/membership.ts";
+import { askEntries } from "./outbox.ts";
 import { remember } from "./rollback/witness.ts";
 import type { RaftState } from "./state.ts";
 import type { Entry, LogIndex } from "./types.ts";

@@ -3,9 +3,8 @@
  * All that can happen to the core. It learns of the world by these and by nothing else.
  */
 
-import type { Room } from "./log/room.ts";
 import type { Message, Proposal } from "./message.ts";
-import type { Entry, LogIndex, NodeId, SnapshotMetadata, Term, WriteId } from "./types.ts";
+import type { Entry, LogIndex, NodeId, Room, SnapshotMetadata, Term, WriteId } from "./types.ts";
 
 export type Input =
   /** One tick of the owner's monotonic clock has passed. */

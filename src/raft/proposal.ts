@@ -9,9 +9,9 @@
 
 import { changeRefusal } from "./members/membership.ts";
 import type { ForwardedProposal, ForwardedProposalRefused, Proposal, ProposalRefusal } from "./message.ts";
+import { send } from "./outbox.ts";
 import { appendCommands, appendConfiguration } from "./replication/append-own.ts";
 import { expectCommit } from "./replication/commit-notice.ts";
-import { send } from "./replication/send.ts";
 import { type RaftState, type TakenForwards, wireIdsOfSeries } from "./state.ts";
 import type { NodeId } from "./types.ts";
 

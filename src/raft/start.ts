@@ -4,15 +4,17 @@
  */
 
 import { assert } from "./assert.ts";
-import { createLog } from "./log/log.ts";
+import { appendToLog, createLog } from "./log/log.ts";
 import { lastTermOf, termAt } from "./log/term-runs.ts";
 import type { BootWitness, RaftBoot, RaftOptions } from "./options.ts";
 import { createRandom, drawBelow, drawElectionTimeout } from "./random.ts";
 import { createLease } from "./reads/lease.ts";
 import { noneAcknowledged } from "./replication/acknowledge.ts";
 import { noPace } from "./replication/commit-notice.ts";
+import { becomeFollower } from "./role.ts";
 import { firstInquiry } from "./rollback/inquiry-state.ts";
 import { createOutbox, noStall, type RaftState, wireIdsOfSeries } from "./state.ts";
+import type { Member } from "./types.ts";
 
 /**
  * A follower that knows of no leader. `options.seed` must differ from that of the node's earlier processes:
@@ -125,4 +127,20 @@ export function createWitness(boot: BootWitness | undefined): WitnessState {
     hasWitnesses: false,
     lateInquiry: null,
   };
+}
+
+/**
+ * Begins term 1 with a configuration entry, committed as soon as it is durable, since nobody else could
+ * object. Only on a core that has never held anything. It campaigns when the entry is applied.
+ *
+ * The entry is the first of every log of this cluster. So a node that has it, and has no members yet, knows after a restart
+ * that it is committed.
+ */
+export function bootstrap(state: RaftState, member: Member): void {
+  const { log } = state;
+  assert(log.lastIndex === 0 && state.currentTerm === 0, "only an empty node founds a cluster");
+  becomeFollower(state, 1, null);
+  const change = { steps: [{ kind: "addVoter", nodeId: state.id, member }], transition: "auto" } as const;
+  appendToLog(log, { kind: "configuration", term: 1, index: 1, time: 0, change });
+  log.commitIndex = 1;
 }

@@ -5,7 +5,6 @@
 
 import type { ReadEntries, ReadGrant, Remember } from "./effect.ts";
 import type { RaftLog } from "./log/log.ts";
-import type { Room } from "./log/room.ts";
 import type { Message, ProposalRefusal } from "./message.ts";
 import type { RaftOptions } from "./options.ts";
 import type { RandomState } from "./random.ts";
@@ -22,6 +21,7 @@ import type {
   LogIndex,
   NodeId,
   Role,
+  Room,
   SnapshotMetadata,
   Term,
   WriteId,

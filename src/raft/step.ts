@@ -24,7 +24,7 @@ import { answerRemoved, onRemovalNotice } from "./members/removal.ts";
 import { onTransferLeadership, onTransferRequest } from "./members/transfer.ts";
 import type { Message } from "./message.ts";
 import { isOfCampaign } from "./message-traits.ts";
-import { note } from "./note.ts";
+import { note } from "./outbox.ts";
 import { onForwardedProposal, onForwardedProposalRefused, onPropose } from "./proposal.ts";
 import { onClock } from "./reads/lease.ts";
 import {

@@ -7,7 +7,7 @@ import { campaign, whyNotCampaign } from "./election/election.ts";
 import { isOnlyVoter } from "./members/configuration.ts";
 import { changeByItself } from "./members/membership.ts";
 import { quorumVote } from "./members/quorum.ts";
-import { note } from "./note.ts";
+import { note } from "./outbox.ts";
 import { beginLeaseRound, isVoteBound } from "./reads/lease.ts";
 import { beginReadRound, tickReads } from "./reads/read-index.ts";
 import { advanceCommit, progressOfMember } from "./replication/commit.ts";

@@ -81,7 +81,7 @@ export interface Configuration {
   readonly members: Readonly<Record<NodeId, Member>>;
   /** What all members can read (`level.ts`); left out at the first level, which had no such field. */
   readonly level?: number;
-  /** Removed ids whose certificates grant nothing, oldest first (`members/revocation.ts`). Omitted when empty. */
+  /** Removed ids whose certificates grant nothing, oldest first (`members/configuration.ts`). Omitted when empty. */
   readonly revoked?: readonly NodeId[];
 }
 
@@ -134,3 +134,14 @@ export const emptyConfiguration: Configuration = {
   autoLeave: false,
   members: {},
 };
+
+/**
+ * `ample`: for everything. `scarce`: only for what frees space, so the log is cut right behind each snapshot.
+ * `none`: a follower takes no more entries. It goes on voting and hearing its leader, and catches up once there is room.
+ */
+export type Room = "ample" | "scarce" | "none";
+
+export interface ShortOfSpace {
+  readonly id: NodeId;
+  readonly room: Exclude<Room, "ample">;
+}

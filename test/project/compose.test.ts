@@ -11,7 +11,7 @@ import { delimiter, join } from "node:path";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { freePorts } from "../../scripts/stage/ports.ts";
-import { onOutputLine } from "../../src/cluster/launch/output-lines.ts";
+import { onOutputLine } from "../../src/cluster/launch/node-process.ts";
 import { binaryPath } from "../../src/cluster/package-files.ts";
 import { runCli } from "../support/cluster/run-cli.ts";
 

@@ -4,6 +4,7 @@
  */
 
 import { sleep as pause } from "../../../src/base/async/timer.ts";
+import type { Recorded } from "../../history/json-lines.ts";
 import { leaderOf, type StagedNode } from "../../stage/stage.ts";
 import { leavesMajority, partitionsOf } from "./partitions.ts";
 import type { Healing, PeerNetwork } from "./peer-network.ts";
@@ -108,4 +109,27 @@ function pick<T>(from: readonly T[]): T {
   const picked = from[Math.floor(Math.random() * from.length)];
   if (picked === undefined) throw new RangeError("nothing to pick from");
   return picked;
+}
+
+/** How long clients could not write after one fault. */
+export interface Resumption {
+  readonly fault: Injected;
+  readonly ms: number;
+  /** The next fault began before a write was acknowledged. `ms` ends there: the rest of the wait is that fault's. */
+  readonly isCutShort: boolean;
+}
+
+/**
+ * The times until a write is acknowledged that was sent after a moment. That is the beginning of a fault that leaves a
+ * majority, and the end of any other fault. `faults` are all that were injected, in order.
+ */
+export function resumptionsOf(recorded: readonly Recorded[], faults: readonly Injected[]): readonly Resumption[] {
+  const writes = recorded.filter((operation) => operation.do !== "get" && operation.outcome === "ok");
+  return faults.map((fault, at) => {
+    const since = fault.leavesMajority ? fault.beganAt : fault.endedAt;
+    const acknowledged = writes.flatMap(({ from, to }) => (from > since && to !== undefined ? [to] : []));
+    const first = acknowledged.reduce((a, b) => Math.min(a, b), Number.POSITIVE_INFINITY);
+    const next = faults[at + 1]?.beganAt ?? Number.POSITIVE_INFINITY;
+    return { fault, ms: Math.min(first, next) - since, isCutShort: next < first };
+  });
 }

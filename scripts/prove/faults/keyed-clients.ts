@@ -6,8 +6,8 @@
 
 import { randomInt, randomUUID } from "node:crypto";
 import { Agent } from "node:http";
+import { WriteSession } from "../../../src/client/call/write-names.ts";
 import { type CallAnswer, call } from "../../stage/http-call.ts";
-import { type NameWrite, nameByKey, numberIn, type WriteName } from "../../stage/load/write-name.ts";
 
 /** What a client does to its counter; each says in its own way how often it was done. */
 export type CounterKind = "put" | "compareAndSet" | "transaction";
@@ -48,6 +48,35 @@ const callTimeoutMs = 8_000;
 const timeoutMsMin = 4;
 const timeoutMsMax = 250;
 const repeatPauseMs = 20;
+
+/** Identifies a write across retries: its own Idempotency-Key, or a number in a session that several clients share. */
+export interface WriteName {
+  /** The header fields of each attempt. */
+  readonly fields: () => Readonly<Record<string, string>>;
+  /** Called when the write is not sent again. */
+  readonly settle: () => void;
+}
+
+export type NameWrite = () => Promise<WriteName>;
+
+function nameByKey(): Promise<WriteName> {
+  const key = randomUUID();
+  return Promise.resolve({ fields: () => ({ "idempotency-key": key }), settle: () => undefined });
+}
+
+/** Numbers the writes of one session; `open` gives its id, and is called once. */
+export function numberIn(open: () => Promise<string>): NameWrite {
+  let opening: Promise<WriteSession> | undefined;
+  return async () => {
+    opening ??= open().then((id) => new WriteSession(id));
+    const session = await opening;
+    const number = session.take();
+    return {
+      fields: () => ({ "balsa-session": session.placeOf(number) }),
+      settle: () => session.settle(number),
+    };
+  };
+}
 
 export class KeyedClients {
   readonly counters: readonly Counter[];

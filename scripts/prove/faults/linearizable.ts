@@ -13,10 +13,9 @@ import { revisionBreaches } from "../../history/revisions.ts";
 import { leaderOf, type Stage } from "../../stage/stage.ts";
 import { formatCount, formatMs } from "../../stage/table.ts";
 import type { Check, Experiment } from "../experiment.ts";
-import { type Injected, injectFaults } from "./faults.ts";
+import { type Injected, injectFaults, type Resumption, resumptionsOf } from "./faults.ts";
 import { HistoryClients } from "./history-clients.ts";
 import { PeerNetwork } from "./peer-network.ts";
-import { type Resumption, resumptionsOf } from "./resumption.ts";
 
 const defaultSeconds = 60;
 const lanes = 4;

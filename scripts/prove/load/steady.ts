@@ -6,9 +6,9 @@
 import { sleep } from "../../../src/base/async/timer.ts";
 import { Beside, type Waits } from "../../stage/load/beside.ts";
 import { now } from "../../stage/load/load-protocol.ts";
+import { processorMs } from "../../stage/machine-load.ts";
 import { MemoryWatch } from "../../stage/memory-watch.ts";
 import { type Histogram, quantileBetween, readHistogram } from "../../stage/metrics.ts";
-import { processorMs } from "../../stage/processor-time.ts";
 import { leaderOf, type Stage, type StagedNode } from "../../stage/stage.ts";
 import { formatCount, formatMs } from "../../stage/table.ts";
 import type { Check, Experiment } from "../experiment.ts";

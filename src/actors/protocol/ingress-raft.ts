@@ -6,9 +6,16 @@
  * each kind at a time. More waits in ingress, and is refused as `OVERLOADED` when the bound there is reached.
  */
 
-import type { ShortOfSpace } from "../../raft/log/room.ts";
 import type { ProposalRefusal } from "../../raft/message.ts";
-import type { Configuration, ConfigurationChange, LogIndex, NodeId, Role, Term } from "../../raft/types.ts";
+import type {
+  Configuration,
+  ConfigurationChange,
+  LogIndex,
+  NodeId,
+  Role,
+  ShortOfSpace,
+  Term,
+} from "../../raft/types.ts";
 
 /** Commands encoded once, here; raft carries the bytes unread to disk and peers. */
 export interface Propose {

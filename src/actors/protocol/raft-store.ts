@@ -6,9 +6,8 @@
  * a time in each direction.
  */
 
-import type { StateMark } from "../../kv/machine/mark.ts";
-import type { Room } from "../../raft/log/room.ts";
-import type { ClusterTime, Configuration, LogIndex, NodeId, SnapshotMetadata, Term } from "../../raft/types.ts";
+import type { StateMark } from "../../kv/machine/machine.ts";
+import type { ClusterTime, Configuration, LogIndex, NodeId, Room, SnapshotMetadata, Term } from "../../raft/types.ts";
 
 /** Committed and persisted here; contiguous from `firstIndex`. */
 export interface Apply {

@@ -6,9 +6,8 @@
  * hears no leader asks the members that it knows, and admits the peer if one of them lists it at a later index.
  */
 
-import { memberIds } from "../../raft/members/configuration.ts";
+import { isRevoked, memberIds } from "../../raft/members/configuration.ts";
 import { answerRemoved } from "../../raft/members/removal.ts";
-import { isRevoked } from "../../raft/members/revocation.ts";
 import type { Message } from "../../raft/message.ts";
 import type { RaftState } from "../../raft/state.ts";
 import type { NodeId } from "../../raft/types.ts";

@@ -4,27 +4,33 @@
  */
 
 import { assert } from "../../base/errors/assert.ts";
-import type { Room } from "../../raft/log/room.ts";
+import type { StateMark } from "../../kv/machine/machine.ts";
 import type { RaftState } from "../../raft/state.ts";
 import {
   type Configuration,
   emptyConfiguration,
   type LogIndex,
   type NodeId,
+  type Room,
   type SnapshotMetadata,
   type Term,
 } from "../../raft/types.ts";
 import type { RaftConfig } from "../protocol/config.ts";
-import type { LeadershipChanged, ProposalAccepted, SpaceChanged } from "../protocol/ingress-raft.ts";
+import type {
+  LeadershipChanged,
+  MemberHealth,
+  ProposalAccepted,
+  SpaceChanged,
+  StateMismatch,
+} from "../protocol/ingress-raft.ts";
 import type { LogOpened } from "../protocol/raft-log.ts";
 import type { StoreOpened } from "../protocol/raft-store.ts";
 import type { AdvertisedAddresses } from "../runtime/context.ts";
-import type { MembersResponse } from "../transport/wire/service-message.ts";
+import type { ApplyReport, MembersResponse } from "../transport/wire/service-message.ts";
 import type { SpaceNotice } from "../transport/wire/space-notice.ts";
-import { type Comparison, createComparison } from "./comparison-state.ts";
 import { createFreshness, type Freshness } from "./freshness.ts";
-import { createHealth, type Health } from "./health-state.ts";
 import { PackedRuns } from "./packed-runs.ts";
+import type { Lag } from "./report/member-lag.ts";
 
 /** Ingress asks under ids from 1; the actor's own asks have ids from here on. */
 export const ownReadIdsFrom: number = 2 ** 52;
@@ -57,6 +63,45 @@ export interface StampEnds {
   readonly leastOffsetMs: number;
   /** Ticks since the store was told. */
   readonly untoldTicks: number;
+}
+
+/** The state hashes that a node keeps to compare its state with that of other members. */
+export interface Comparison {
+  /** This node's newest, ascending; as many as `ownMarksMax`. */
+  own: readonly StateMark[];
+  /** While this node leads: the newest of each other member. */
+  readonly heard: Map<NodeId, StateMark>;
+  /** While this node leads; one a member. Replaced, never changed. */
+  alarms: readonly StateMismatch[];
+}
+
+function createComparison(): Comparison {
+  return { own: [], heard: new Map(), alarms: [] };
+}
+
+/** The leader's record of one member. Times are counted in ticks, so they stand still while the leader is paused. */
+export interface MemberRecord {
+  silentMs: number;
+  /** The member's last report; null before the first one, after it expired, and below level 5. */
+  report: ApplyReport | null;
+  reportAgeMs: number;
+  /** Null while the member is unreachable. */
+  lag: Lag | null;
+}
+
+export interface Health {
+  /** Whether this node's own log or store is hung. */
+  isStalled: boolean;
+  /** Time since this node last sent its report to the leader, or as leader `published` to ingress. */
+  sinceSentMs: number;
+  /** Empty unless this node is the leader. */
+  readonly records: Map<NodeId, MemberRecord>;
+  /** What ingress was sent last. Replaced, never changed. */
+  published: readonly MemberHealth[];
+}
+
+function createHealth(): Health {
+  return { isStalled: false, sinceSentMs: 0, records: new Map(), published: [] };
 }
 
 export interface RaftActorState {

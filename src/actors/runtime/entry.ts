@@ -6,13 +6,20 @@
 import { type MessagePort, parentPort, workerData } from "node:worker_threads";
 import { adoptLatch, TerminationLatch } from "../../base/async/termination-latch.ts";
 import { Edge, type MessageForms, plainForms } from "./channel.ts";
-import { exposeOn, wrapPort } from "./comlink-port.ts";
 import type { ActorContext, ActorName, LogFields, RunningActor, StartActor, Supervisor } from "./context.ts";
 import { watchEventLoop } from "./loop-delay.ts";
 import { returnMemory } from "./return-memory.ts";
 import { keepCommonShapes } from "./shapes.ts";
 import { Board } from "./shared-counters.ts";
-import { failureOf, type SupervisorControl, type ThreadControl, type ThreadData, type ThreadFailed } from "./thread.ts";
+import {
+  exposeOn,
+  failureOf,
+  type SupervisorControl,
+  type ThreadControl,
+  type ThreadData,
+  type ThreadFailed,
+  wrapPort,
+} from "./thread.ts";
 
 /** Runs the actor of this thread until main stops it or it fails. A worker entry calls it once. */
 export function runActor<Config>(start: StartActor<Config>, forms: MessageForms = plainForms): void {

@@ -8,8 +8,6 @@
  * and the store checks `stateAwaited` before it notifies ingress. So the order in which a writer sets its cells matters.
  */
 
-import { bucketOf, histogramBounds } from "./histogram.ts";
-
 /** Single numbers, each written by one actor. Whole, up to 2^53. */
 export const boardCells = [
   // raft
@@ -130,6 +128,34 @@ export type BoardHistogram = (typeof boardHistograms)[number];
 
 const cellAt = new Map<string, number>(boardCells.map((cell, position) => [cell, position]));
 const histogramAt = new Map<string, number>(boardHistograms.map((histogram, position) => [histogram, position]));
+
+/** Histograms have four buckets per doubling, with one bound at exactly 200 ms (two ticks). */
+const centreMicroseconds = 200_000;
+const bucketsPerDoubling = 4;
+
+function makeBounds(): number[] {
+  const bounds: number[] = [];
+  for (let step = -14 * bucketsPerDoubling; step <= 8 * bucketsPerDoubling; step++) {
+    bounds.push(Math.round(centreMicroseconds * 2 ** (step / bucketsPerDoubling)));
+  }
+  return bounds;
+}
+
+/** Upper bounds in microseconds, inclusive, ascending: 12 µs to 51 s. */
+export const histogramBounds: readonly number[] = makeBounds();
+
+/** The bucket of a value: the first whose bound is not below it, or the one above all. */
+export function bucketOf(microseconds: number): number {
+  let from = 0;
+  let to = histogramBounds.length;
+  while (from < to) {
+    const middle = (from + to) >>> 1;
+    if ((histogramBounds[middle] ?? 0) < microseconds) from = middle + 1;
+    else to = middle;
+  }
+  return from;
+}
+
 /** Each histogram: a count a bucket, one above all bounds, and the sum of what was recorded. */
 const histogramCells = histogramBounds.length + 2;
 const cellsTotal = boardCells.length + boardHistograms.length * histogramCells;

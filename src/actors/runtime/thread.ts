@@ -4,6 +4,7 @@
  */
 
 import { isMainThread, type MessagePort, type Worker, workerData } from "node:worker_threads";
+import { expose, type Remote, wrap } from "comlink";
 import { isError } from "../../base/errors/caught.ts";
 import type { Credentials } from "../../base/tls/credentials.ts";
 import type { TlsPort } from "../../base/tls/mode.ts";
@@ -91,4 +92,14 @@ export async function whileAlive<T>(worker: Worker, call: Promise<T>): Promise<T
 
 function messageWithCause(error: Error): string {
   return isError(error.cause) ? `${error.message}: ${error.cause.message}` : error.message;
+}
+
+/** Lets the other end of the port call `api`. */
+export function exposeOn<Api extends object>(port: MessagePort, api: Api): void {
+  expose(api, port);
+}
+
+/** The api that the other end of the port exposes. Calls to an end that is gone never settle. */
+export function wrapPort<Api>(port: MessagePort): Remote<Api> {
+  return wrap<Api>(port);
 }

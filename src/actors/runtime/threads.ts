@@ -11,7 +11,6 @@ import { sleep } from "../../base/async/timer.ts";
 import type { Credentials } from "../../base/tls/credentials.ts";
 import type { TlsPort } from "../../base/tls/mode.ts";
 import { Edge } from "./channel.ts";
-import { exposeOn, wrapPort } from "./comlink-port.ts";
 import {
   type ActorName,
   type AdvertisedAddresses,
@@ -25,6 +24,7 @@ import { threadFlags } from "./exec-argv.ts";
 import { Board, createBoardMemory } from "./shared-counters.ts";
 import { enrolThread, terminateThread } from "./terminate.ts";
 import {
+  exposeOn,
   type Failure,
   failureOf,
   isThreadFailed,
@@ -32,6 +32,7 @@ import {
   type ThreadControl,
   type ThreadData,
   whileAlive,
+  wrapPort,
 } from "./thread.ts";
 
 /** What main does for its actors. */

@@ -21,8 +21,7 @@ import { fitsRedo } from "../../storage/state/redo-file.ts";
 import type { WireResult } from "../protocol/store-ingress.ts";
 import { onLeasesChanged } from "./expiry.ts";
 import type { ReadPiece } from "./input.ts";
-import { changedSettings } from "./settings.ts";
-import { isInstalling, type Making, type StoreState } from "./state.ts";
+import { changedSettings, isInstalling, type Making, type StoreState } from "./state.ts";
 
 /** Changes of keys after which a batch takes no more commands: entries alone do not bound a turn when each changes thousands. */
 export const batchChangesMax = 4096;

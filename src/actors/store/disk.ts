@@ -6,16 +6,15 @@
 import { crc32 } from "node:zlib";
 import { LostDataError, StorageError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
-import { allocate } from "../../kv/rows/arena.ts";
+import { allocate } from "../../kv/rows/bytes.ts";
 import { compareBytes, dueOfKey, historyKey, leaseScan, metaKey, rangeOf, rowPrefixes } from "../../kv/rows/keys.ts";
 import { decodeMeta } from "../../kv/rows/meta.ts";
 import type { WantedRows } from "../../kv/rows/read-ahead.ts";
 import type { Row, RowChanges } from "../../kv/rows/row.ts";
 import { type EntryId, emptyConfiguration, type SnapshotMetadata } from "../../raft/types.ts";
 import type { NodeIdentity } from "../../storage/directory/data-directory.ts";
-import { isDiskFull } from "../../storage/disk/disk-space.ts";
+import { isDiskFull, type StateSize } from "../../storage/disk/disk-space.ts";
 import { removeDurably } from "../../storage/disk/files.ts";
-import type { StateSize } from "../../storage/disk/reserve.ts";
 import type { IncomingSnapshot } from "../../storage/snapshot/incoming-snapshot.ts";
 import type { SnapshotJobs } from "../../storage/snapshot/jobs.ts";
 import { OutgoingSnapshots } from "../../storage/snapshot/outgoing-snapshots.ts";

@@ -15,9 +15,7 @@ import { dueOfKey, numberOfKey, successorOf } from "../../kv/rows/keys.ts";
 import type { Row } from "../../kv/rows/row.ts";
 import { operationLevels } from "../../storage/format/level.ts";
 import type { Leading, StoreProposalTaken, Time } from "../protocol/raft-store.ts";
-import type { Expiry } from "./expiry-state.ts";
-import { propose } from "./propose.ts";
-import { isInstalling, type StoreState } from "./state.ts";
+import { type Expiry, isInstalling, propose, type StoreState } from "./state.ts";
 
 /** So many proposals may wait to be applied: the next one is made while the store works on the one before. */
 const proposalsMax = 2;

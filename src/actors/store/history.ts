@@ -9,8 +9,7 @@ import { StorageError } from "../../base/errors/balsa-error.ts";
 import { isHistoryTooLong, planCompaction, planTrim } from "../../kv/machine/trim.ts";
 import type { StateMeta } from "../../kv/rows/meta.ts";
 import type { Row } from "../../kv/rows/row.ts";
-import { propose } from "./propose.ts";
-import { isInstalling, type StoreState } from "./state.ts";
+import { isInstalling, propose, type StoreState } from "./state.ts";
 
 /** A compaction that came to nothing is proposed again so much later, in cluster time. */
 const retryMs = 1000;

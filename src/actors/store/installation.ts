@@ -9,8 +9,7 @@ import { assert } from "../../base/errors/assert.ts";
 import { readCounters } from "../../kv/machine/write-session.ts";
 import { levelOf } from "../../raft/members/configuration.ts";
 import type { Generation } from "./input.ts";
-import { wholeSettings } from "./settings.ts";
-import type { StoreState } from "./state.ts";
+import { type StoreState, wholeSettings } from "./state.ts";
 
 export function beginBuild(state: StoreState): void {
   const { installation } = state;

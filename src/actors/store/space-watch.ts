@@ -3,10 +3,16 @@
  * Watches how much room the disks of the data directory have: once a second, and after each few megabytes written.
  */
 
-import type { Room } from "../../raft/log/room.ts";
-import { type DiskSpace, diskSpaceOf } from "../../storage/disk/disk-space.ts";
+import type { Room } from "../../raft/types.ts";
+import {
+  type DiskSpace,
+  diskSpaceOf,
+  type Reserve,
+  reserveOf,
+  roomIn,
+  type StateSize,
+} from "../../storage/disk/disk-space.ts";
 import { deferredBytesOf, logAllowanceOf } from "../../storage/disk/log-allowance.ts";
-import { type Reserve, reserveOf, roomIn, type StateSize } from "../../storage/disk/reserve.ts";
 import type { Supervisor } from "../runtime/context.ts";
 import type { Board } from "../runtime/shared-counters.ts";
 

@@ -4,6 +4,7 @@
  */
 
 import { crc32 } from "node:zlib";
+import type { Operation } from "../../kv/command.ts";
 import type { AppliedBatch, MachineEntry } from "../../kv/machine/machine.ts";
 import type { HistoryLimits, OldestChunk, Trim } from "../../kv/machine/trim.ts";
 import { readCounters } from "../../kv/machine/write-session.ts";
@@ -12,14 +13,14 @@ import { ReadAhead } from "../../kv/rows/read-ahead.ts";
 import type { RowChanges } from "../../kv/rows/row.ts";
 import type { Steps } from "../../kv/rows/steps.ts";
 import type { WriteSessionCounters } from "../../kv/rows/write-session-row.ts";
+import { type ChangedSetting, readSettings } from "../../kv/setting.ts";
 import { levelOf } from "../../raft/members/configuration.ts";
 import type { LogIndex, SnapshotMetadata, Term } from "../../raft/types.ts";
+import { encodeCommand } from "../../storage/format/command.ts";
 import type { RedoBatch } from "../../storage/state/redo-file.ts";
 import type { StoreToRaft } from "../protocol/raft-store.ts";
-import type { BatchApplied, StoreToIngress } from "../protocol/store-ingress.ts";
-import { createExpiry, type Expiry } from "./expiry-state.ts";
+import type { BatchApplied, SettingsChanged, StoreToIngress } from "../protocol/store-ingress.ts";
 import type { Generation, StoreEffects, StoreTask } from "./input.ts";
-import { wholeSettings } from "./settings.ts";
 
 export interface StoreOptions {
   /** Tells the commands of this process. */
@@ -49,6 +50,42 @@ export interface Making {
   readonly trim: Trim | null;
   /** For rows, or for the next turn. */
   isWaiting: boolean;
+}
+
+/** The progress of the leader's search for expired leases. */
+export interface Expiry {
+  /** The term that this node leads; null when it does not. */
+  term: number | null;
+  /** Cluster time as the leader's core has it. */
+  now: number;
+  /** A word of the time has come for which nothing was read yet. */
+  isTold: boolean;
+  /** Up to which time, while leases are being read; null while none are. */
+  readingTo: number | null;
+  /** Raft has not said what became of the last proposal. */
+  isProposing: boolean;
+  /** The last entries of proposals that are not applied yet, ascending. */
+  proposedTo: number[];
+  /** Where the pass under way goes on; null when there is none. */
+  from: Uint8Array | null;
+  /** The earliest time at which a lease that this pass has seen is due. */
+  earliest: number;
+  /** No lease is due before. */
+  nextLook: number;
+}
+
+function createExpiry(): Expiry {
+  return {
+    term: null,
+    now: 0,
+    isTold: false,
+    readingTo: null,
+    isProposing: false,
+    proposedTo: [],
+    from: null,
+    earliest: Number.POSITIVE_INFINITY,
+    nextLook: 0,
+  };
 }
 
 export interface StoreState {
@@ -169,4 +206,25 @@ function emptyOutbox(): Outbox {
     tasks: [],
     warnings: [],
   };
+}
+
+// The leader's store proposes commands of its own. No request waits for their results, and each is harmless if it is
+// applied late, twice or never.
+
+/** `awaited`: whether raft is to say what became of the proposal. */
+export function propose(state: StoreState, operations: readonly Operation[], awaited: boolean): void {
+  const commands = operations.map((operation) => encodeCommand({ origin: 0, sequence: 1, operation }));
+  state.outbox.toRaft.push({ kind: "storeProposal", commands, awaited });
+}
+
+// Ingress holds all cluster metadata in memory. These messages keep it current.
+
+/** All of a generation. */
+export function wholeSettings({ reader, meta }: Generation): SettingsChanged {
+  return { ...changedSettings(readSettings(reader, crc32), meta.appliedIndex), whole: true };
+}
+
+export function changedSettings(changes: readonly ChangedSetting[], appliedIndex: number): SettingsChanged {
+  const settings = changes.map(({ space, name, value, index }) => [space, name, value, index] as const);
+  return { kind: "settingsChanged", whole: false, settings, appliedIndex };
 }

@@ -7,7 +7,7 @@ import { createServer, type Server, type Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { type Address, formatAddress } from "../../base/address/address.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
-import { onFirstByte } from "../../base/tls/first-byte.ts";
+import { onFirstByte } from "../../base/tls/secure-server.ts";
 import type { LinkContext } from "./link-context.ts";
 import type { LogLevel } from "./quiet-log.ts";
 import { FrameReader } from "./wire/frame.ts";

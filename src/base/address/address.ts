@@ -28,3 +28,26 @@ export function parseDialledAddress(text: string): Address | null {
 export function formatAddress({ host, port }: Address): string {
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }
+
+// Only these hosts are certain to be this machine: a name other than `localhost` may resolve to anything.
+
+const mapped = /^::ffff:/;
+const loopback = /^(?:localhost|::1|127(?:\.\d{1,3}){3})$/;
+
+/** `host` is a name or an IP address in lower case, without brackets; an IPv4 address may be mapped into IPv6. */
+export function isLoopback(host: string): boolean {
+  return loopback.test(host.replace(mapped, ""));
+}
+
+// An unspecified host means every address of a machine. A node can listen on it, but cannot advertise it.
+
+/** `host` is without brackets. */
+export function isUnspecified(host: string): boolean {
+  return host === "0.0.0.0" || /^[0:]+$/.test(host);
+}
+
+/** Where this machine itself reaches what listens there. */
+export function reachableHere({ host, port }: Address): Address {
+  if (!isUnspecified(host)) return { host, port };
+  return { host: host.includes(":") ? "::1" : "127.0.0.1", port };
+}

@@ -3,7 +3,7 @@
  * Bytes as the text that a JSON document is: UTF-8, or UTF-16 as Windows programs save it.
  */
 
-import { placeOf } from "./place.ts";
+import { placeOf } from "./parse.ts";
 
 export type JsonEncoding = "UTF-8" | "UTF-16";
 

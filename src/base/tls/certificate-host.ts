@@ -4,7 +4,7 @@
  */
 
 import { isIP, isIPv6 } from "node:net";
-import { isUnspecified } from "../address/unspecified.ts";
+import { isUnspecified } from "../address/address.ts";
 
 export interface CertificateHost {
   readonly kind: "dns" | "ip";

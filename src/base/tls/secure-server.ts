@@ -1,6 +1,7 @@
 /**
  * @module
- * Makes TLS of connections that another server has accepted, each with an answer of its own.
+ * Upgrades connections that another server has accepted to TLS, each with its own result. On a port that also
+ * accepts plain connections, the first byte decides.
  */
 
 import type { Socket } from "node:net";
@@ -60,4 +61,23 @@ export class SecureServer {
 /** One remote port may be connected to several addresses of this machine. */
 function endOf({ remoteAddress, remotePort, localAddress }: Socket): string {
   return `${remoteAddress} ${remotePort} ${localAddress}`;
+}
+
+/** The first byte of a TLS connection. No HTTP method and no length of a peer's handshake frame starts with it. */
+const handshakeRecord = 22;
+
+/**
+ * Calls `take` when the first bytes have come, which are still to be read then; never when the connection ends before.
+ * The caller bounds the time, and listens for errors.
+ */
+export function onFirstByte(socket: Socket, take: (isTls: boolean) => void): void {
+  const onReadable = (): void => {
+    // All in one piece: whoever reads below the socket next could get later bytes before a second one.
+    const chunk: Buffer | null = socket.read(socket.readableLength);
+    if (chunk === null) return;
+    socket.off("readable", onReadable);
+    socket.unshift(chunk);
+    take(chunk[0] === handshakeRecord);
+  };
+  socket.on("readable", onReadable);
 }

@@ -14,10 +14,15 @@ import type { MemberCommandName } from "./admin/member-command.ts";
 import { addTokenCommands } from "./admin/token-program.ts";
 import { arrange } from "./args/arrange.ts";
 import { addSettings, outputOption, yesOption } from "./args/option.ts";
-import { resolvePathArguments } from "./args/path-arguments.ts";
-import { type Flags, UsageError } from "./args/resolve.ts";
-import { clientSettings, clusterSettings, doctorSettings, recoverSettings, serveSettings } from "./args/settings.ts";
-import { misspeltVariables } from "./args/variables.ts";
+import { type Flags, pathFrom, UsageError } from "./args/resolve.ts";
+import {
+  clientSettings,
+  clusterSettings,
+  doctorSettings,
+  misspeltVariables,
+  recoverSettings,
+  serveSettings,
+} from "./args/settings.ts";
 import { addBackupCommands } from "./backup/backup-program.ts";
 import type { Shell } from "./completion/completion.ts";
 import { addCacheCommands } from "./data/cache-program.ts";
@@ -201,4 +206,22 @@ function addMemberCommands(program: Command, run: Run): void {
   add("promote <id>", "give a learner a vote once it has caught up");
   add("update <id>", "change the addresses of a member", addresses);
   add("replace <id>", "replace a lost data directory by a new one", [...addresses, incarnation, yesOption()]);
+}
+
+/** Replaces each `<file>` and `<directory>` of a parsed command by the path that the user meant. Throws a UsageError. */
+function resolvePathArguments(command: Command): void {
+  for (const option of command.options) {
+    const name = option.attributeName();
+    const value: unknown = command.getOptionValue(name);
+    if (!/<(file|directory)\b/.test(option.flags) || typeof value !== "string" || value === "") continue;
+    const path = pathFrom(value, option.long ?? name);
+    if (path !== value) command.setOptionValueWithSource(name, path, "cli");
+  }
+  for (const [index, argument] of command.registeredArguments.entries()) {
+    const value = command.args[index];
+    if (argument.name() !== "file" || value === undefined || value === "") continue;
+    const path = pathFrom(value, "file");
+    command.args[index] = path;
+    command.processedArgs[index] = path;
+  }
 }

@@ -12,7 +12,7 @@ import { parseJson } from "../call/response.ts";
 import { checkListOptions, checkPageOptions, type ListOptions, type PageOptions } from "../check/call-options.ts";
 import { checkRange } from "../check/range.ts";
 import { bytesOf, type KeyLike } from "../support/bytes.ts";
-import { linesOf } from "../support/lines.ts";
+import { linesOf } from "../support/event-stream.ts";
 import { about, named } from "../support/refusal.ts";
 import type { Answer, OpenAnswer } from "../transport/exchange.ts";
 import { arrayIn, headOf, type Item, itemOf, type KeyHead, numberIn } from "./item.ts";

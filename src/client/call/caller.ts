@@ -7,8 +7,7 @@ import { Semaphore } from "../../base/async/semaphore.ts";
 import { sleep, startBackgroundTimer } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
-import { OptionError } from "../support/option-error.ts";
-import { shown } from "../support/refusal.ts";
+import { OptionError, shown } from "../support/refusal.ts";
 import { baseOf, basicAuthorization, type Endpoints, hasCredentials, leavesPrefix } from "../transport/endpoints.ts";
 import {
   type Answer,

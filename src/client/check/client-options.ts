@@ -3,12 +3,20 @@
  * What a client is made with.
  */
 
-import { OptionError } from "../support/option-error.ts";
-import { isBytes, shown } from "../support/refusal.ts";
-import type { TlsOptions } from "../support/tls-options.ts";
+import { isBytes, OptionError, shown } from "../support/refusal.ts";
 import { checkOptions, namesOf } from "./options.ts";
 
 const example = '["http://127.0.0.1:8091"]';
+
+/** Each is the path of a PEM file, or what such a file holds. */
+export interface TlsOptions {
+  /** The authorities that may have signed the nodes' certificates. Default: those that Node.js trusts. */
+  readonly ca?: string | Uint8Array | undefined;
+  /** Identifies this client to nodes that ask for a certificate. */
+  readonly cert?: string | Uint8Array | undefined;
+  /** Of `cert`. */
+  readonly key?: string | Uint8Array | undefined;
+}
 
 // Programs for browsers often do not name this library themselves, and the types would not compile.
 /// <reference lib="esnext.disposable" preserve="true" />

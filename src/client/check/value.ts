@@ -92,3 +92,18 @@ const loneSurrogate = /\p{Surrogate}/u;
 function isWellFormed(text: string & { isWellFormed?: () => boolean }): boolean {
   return text.isWellFormed === undefined ? !loneSurrogate.test(text) : text.isWellFormed();
 }
+
+/** Checks an object of keys and values. JSON would silently drop a value that is not a string. */
+export function checkPairs(pairs: unknown): void {
+  const isObject = typeof pairs === "object" && pairs !== null && !Array.isArray(pairs);
+  if (!isObject || Symbol.iterator in pairs)
+    throw refusal(`the pairs are ${shown(pairs)}, and have to be an object such as { key: "value" }`);
+  const entries = Object.entries(pairs);
+  if (entries.length === 0) throw refusal("the pairs name no key");
+  for (const [key, value] of entries) {
+    checkKey(key);
+    if (typeof value !== "string")
+      throw refusal(`the value of ${shown(key)} is ${shown(value)}, and has to be a string`);
+    checkBytes(`the value of ${shown(key)}`, value);
+  }
+}

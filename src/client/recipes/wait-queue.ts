@@ -15,7 +15,7 @@ import type { KeyRange } from "../call/range.ts";
 import type { PageOptions, QueueOptions, WatchOptions } from "../check/call-options.ts";
 import { checkBytes, checkName, lifeMsOf } from "../check/value.ts";
 import { type KeyLike, textOf } from "../support/bytes.ts";
-import { OptionError } from "../support/option-error.ts";
+import { OptionError } from "../support/refusal.ts";
 import { HeldPlace, type Place, putPlace } from "./held-key.ts";
 
 /** The part of the client that locks and elections are built on. */

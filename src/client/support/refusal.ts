@@ -4,14 +4,20 @@
  */
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
+import type { ErrorCode, Outcome } from "../../base/errors/codes.ts";
 import { quoted } from "../../base/errors/secret.ts";
-import { OptionError } from "./option-error.ts";
 
 const lengthMax = 100;
 const fieldsMax = 4;
 
 export function refusal(why: string): BalsaError {
   return new BalsaError("BAD_REQUEST", why);
+}
+
+/** The error for an invalid option of a client, a timeout or a lock: a RangeError with the code `BAD_REQUEST`. */
+export class OptionError extends RangeError {
+  readonly code: ErrorCode = "BAD_REQUEST";
+  readonly outcome: Outcome = "not-applied";
 }
 
 /** What an error says beside the call that it names. */

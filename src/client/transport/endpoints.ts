@@ -4,8 +4,7 @@
  */
 
 import { base64Of } from "../support/base64.ts";
-import { OptionError } from "../support/option-error.ts";
-import { shown } from "../support/refusal.ts";
+import { OptionError, shown } from "../support/refusal.ts";
 
 /** In the order of the list, beginning with the one that answered last. */
 export class Endpoints {

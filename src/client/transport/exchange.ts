@@ -7,8 +7,14 @@ import { onAbort } from "../../base/async/abort.ts";
 import { startBackgroundTimer, type Timer } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { isError, messageOf } from "../../base/errors/caught.ts";
-import { Ending } from "./cancellation.ts";
-import { type Transport, type TransportAnswer, TransportError, type TransportRequest, wordsOf } from "./transport.ts";
+import {
+  Ending,
+  type Transport,
+  type TransportAnswer,
+  TransportError,
+  type TransportRequest,
+  wordsOf,
+} from "./transport.ts";
 
 export interface Exchange extends Pick<TransportRequest, "method" | "endpoint" | "path" | "headers" | "body"> {
   /** Counted from the call to the last byte of the answer; of a stream, to the end of its head. */

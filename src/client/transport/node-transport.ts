@@ -9,7 +9,7 @@ import type { SecureContext } from "node:tls";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { fileErrorReason, shownPath } from "../../base/errors/secret.ts";
-import type { TlsOptions } from "../support/tls-options.ts";
+import type { TlsOptions } from "../check/client-options.ts";
 import { portOf, prefixOf } from "./endpoints.ts";
 import { isTlsAnswer, refusesClient, tlsFailureOf } from "./tls-failure.ts";
 import { type Transport, type TransportAnswer, TransportError, type TransportRequest, wordsOf } from "./transport.ts";

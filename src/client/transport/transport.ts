@@ -3,7 +3,29 @@
  * How requests reach a node: the one interface between the client and its platform (node:http, or fetch).
  */
 
-import type { Ending } from "./cancellation.ts";
+/** Cancels one request, like an AbortSignal but much cheaper. */
+export class Ending {
+  #reason: Error | undefined;
+  #onEnd: (() => void) | undefined;
+
+  /** Why it was ended; undefined while it was not. */
+  get reason(): Error | undefined {
+    return this.#reason;
+  }
+
+  /** Only the first time counts. */
+  end(reason: Error): void {
+    if (this.#reason !== undefined) return;
+    this.#reason = reason;
+    this.#onEnd?.();
+  }
+
+  /** There is one listener: whoever carries out the request. It is called at once when that is ended already. */
+  onEnd(listener: () => void): void {
+    this.#onEnd = listener;
+    if (this.#reason !== undefined) listener();
+  }
+}
 
 export interface TransportRequest {
   readonly method: "GET" | "PUT" | "DELETE" | "POST" | "PATCH";

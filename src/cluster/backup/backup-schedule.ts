@@ -12,10 +12,8 @@ import type { Board } from "../../actors/runtime/shared-counters.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import type { BalsaClient } from "../../client/balsa-client.ts";
-import { openModeWarning } from "../../storage/backup/open-mode.ts";
-import { makeDirectoryDurably } from "../../storage/disk/files.ts";
-import type { BackupPlan } from "../options/backup-plan.ts";
-import type { BalsaNode, LogLine } from "../options/options.ts";
+import { makeDirectoryDurably, openModeWarning } from "../../storage/disk/files.ts";
+import type { BackupPlan, BalsaNode, LogLine } from "../options/options.ts";
 import { saveBackup, unfinishedPattern } from "./save-backup.ts";
 
 export interface BackupSource {

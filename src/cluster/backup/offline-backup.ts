@@ -14,8 +14,7 @@ import { LostDataError, StartError, StorageError } from "../../base/errors/balsa
 import type { WholeBackup } from "../../storage/backup/backup-file.ts";
 import { backupPieces } from "../../storage/backup/pieces.ts";
 import { layOut, readIdentity, recoveryIn } from "../../storage/directory/data-directory.ts";
-import { copyPart } from "../../storage/disk/copy.ts";
-import { errorCode } from "../../storage/disk/files.ts";
+import { copyPart, errorCode } from "../../storage/disk/files.ts";
 import { restoreLostIdentity } from "../../storage/log/lost-identity.ts";
 import { readRecord } from "../heal/record.ts";
 import { whileAtRest } from "../host/directory-claim.ts";

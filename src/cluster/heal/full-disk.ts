@@ -6,9 +6,8 @@
  */
 
 import { sleep } from "../../base/async/timer.ts";
-import { diskSpaceOf, isDiskFull } from "../../storage/disk/disk-space.ts";
-import { reserveOf } from "../../storage/disk/reserve.ts";
-import { isLoss } from "../join/loss.ts";
+import { diskSpaceOf, isDiskFull, reserveOf } from "../../storage/disk/disk-space.ts";
+import { isLoss } from "../host/end-cause.ts";
 
 const lookMs = 1_000;
 

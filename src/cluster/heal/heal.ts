@@ -8,13 +8,20 @@
  * joins as a new one, a learner first. Every step can be gone on from after a crash.
  */
 
+import { join } from "node:path";
 import { StartError } from "../../base/errors/balsa-error.ts";
-import { type DataDirectory, newIncarnation, replaceIdentity } from "../../storage/directory/data-directory.ts";
-import { keepIntactLog } from "./keep-log.ts";
+import {
+  type DataDirectory,
+  newIncarnation,
+  openDataDirectory,
+  replaceIdentity,
+} from "../../storage/directory/data-directory.ts";
+import { makeDirectoryDurably, removeDurably } from "../../storage/disk/files.ts";
+import { Keepers } from "../host/level-handles.ts";
 import { knownPlaces } from "./known-members.ts";
 import { LostPlace, type Surroundings } from "./lost-place.ts";
 import { type HealingRecord, readRecord, writeRecord } from "./record.ts";
-import { setAside } from "./set-aside.ts";
+import { keepIntactLog, setAside } from "./set-aside.ts";
 
 const dayMs = 24 * 60 * 60 * 1_000;
 const timesADayMax = 3;
@@ -67,4 +74,23 @@ export async function heal(directory: DataDirectory, loss: string, surroundings:
   await setAside(directory);
   await writeRecord(directory.path, { loss: null, givenUp: null, healedAt: [...lately, Date.now()] });
   say("warn", `${identity.nodeId} joins its cluster as a new member; what was damaged is kept until it is ready`);
+}
+
+// An empty LevelDB is held open to keep a second process from healing the same directory. Its lock ends with the process.
+
+/** Throws a StartError when another process heals the directory, or has done so since it was opened. */
+export async function whileHealing(directory: DataDirectory, work: () => Promise<void>): Promise<void> {
+  const { path, identity } = directory;
+  const place = join(path, "healing");
+  const keepers = new Keepers();
+  await makeDirectoryDurably(place);
+  try {
+    await keepers.keep(place);
+    const now = await openDataDirectory(path, { nodeId: identity?.nodeId ?? "" });
+    if (now.identity?.incarnation !== identity?.incarnation) throw new StartError(`another process uses ${path}`);
+    await work();
+  } finally {
+    await keepers.releaseAll();
+  }
+  await removeDurably(place);
 }

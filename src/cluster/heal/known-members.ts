@@ -7,8 +7,7 @@ import { realpath } from "node:fs/promises";
 import type { Configuration } from "../../raft/types.ts";
 import type { DataDirectory, DirectoryIdentity } from "../../storage/directory/data-directory.ts";
 import { configurationIn } from "../../storage/state/configuration-in.ts";
-import { stateDatabaseOptions } from "../../storage/state/database-options.ts";
-import { generationPath, readCurrentGeneration } from "../../storage/state/generation.ts";
+import { generationPath, readCurrentGeneration, stateDatabaseOptions } from "../../storage/state/generation.ts";
 import type { NodePlace } from "../join/node-calls.ts";
 import { loadLevel } from "../package-files.ts";
 

@@ -14,9 +14,8 @@ import type { NodeCalls } from "../join/node-calls.ts";
 import { findCluster, placeIn } from "../join/other-cluster.ts";
 import { addressesOf } from "../options/addresses.ts";
 import type { LogLine, NodeOptions } from "../options/options.ts";
-import { keepIntactLog } from "./keep-log.ts";
 import { knownPlaces } from "./known-members.ts";
-import { beginAnew } from "./set-aside.ts";
+import { beginAnew, keepIntactLog } from "./set-aside.ts";
 
 const pollMs = 500;
 

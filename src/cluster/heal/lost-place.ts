@@ -7,8 +7,8 @@ import { setTimeout } from "node:timers/promises";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { detailOf } from "../join/http-exchange.ts";
+import { type JoinRequest, join } from "../join/join.ts";
 import type { CallLimits, NodeCalls, NodePlace } from "../join/node-calls.ts";
-import { type ListedMember, obstacleFor } from "./consent.ts";
 import type { HealingRecord } from "./record.ts";
 
 export interface Surroundings {
@@ -31,6 +31,37 @@ export interface Claimant {
 const pollMs = 500;
 const askTimeoutMs = 5_000;
 const removeTimeoutMs = 40_000;
+
+/** As one of the others lists it. */
+export interface ListedMember {
+  readonly id: string;
+  readonly httpAddr: string;
+  readonly raftAddr: string;
+  readonly role: "voter" | "learner";
+  /** A learner that is to vote once it has caught up. */
+  readonly joining: boolean;
+  /** It answered the leader within an election timeout. */
+  readonly healthy: boolean;
+  /** Null when no leader answered. */
+  readonly matchIndex: number | null;
+}
+
+/** Why the node has to wait, in words; null when nothing is in its way. `id` is among the members. */
+export function obstacleFor(id: string, members: readonly ListedMember[]): string | null {
+  const own = members.find((member) => member.id === id);
+  const others = members.filter((member) => member.id !== id);
+  if (others.every(({ matchIndex }) => matchIndex === null)) return "no leader answers";
+  if (own?.healthy === true) return `the leader still hears a process that calls itself ${id}`;
+  // A learner that does not respond may never catch up. It is in no quorum, so the check below does not depend on it.
+  const joining = others.find((member) => member.joining && member.healthy);
+  if (joining !== undefined) return `${joining.id} is catching up, and one member at a time is refilled`;
+  const voters = members.filter(({ role }) => role === "voter");
+  const silent = others.filter(({ role, healthy }) => role === "voter" && !healthy);
+  const answering = voters.filter((voter) => voter.id !== id && voter.healthy);
+  if (own?.role !== "voter" || answering.length * 2 > voters.length) return null;
+  const names = silent.map((member) => member.id).join(", ");
+  return names === "" ? "the others alone are no quorum" : `without ${names} the others are no quorum`;
+}
 
 /** Where the cluster was found, and what it says. */
 interface View {
@@ -186,4 +217,30 @@ function listedOf(value: unknown): ListedMember {
     healthy: healthy === true,
     matchIndex: typeof matchIndex === "number" ? matchIndex : null,
   };
+}
+
+// A node that lost its whole directory replaces its old member only at the addresses that the cluster has for it. So a
+// mistyped `--id` removes no other member.
+
+/** As `join`; a refusal that is due to an earlier directory of this node ends once the cluster has given that one up. */
+export async function joinOrReclaim(
+  url: string,
+  request: JoinRequest,
+  clusterId: string,
+  surroundings: Surroundings & { readonly signal: AbortSignal; readonly onLost: () => void },
+): Promise<void> {
+  const { calls, peers, say, signal, silenceMs } = surroundings;
+  const ask = (): Promise<void> => join(calls, url, request, signal, (why) => say("info", `not joined yet: ${why}`));
+  try {
+    await ask();
+  } catch (refusal) {
+    const { id, httpAddr, raftAddr } = request;
+    const place = new LostPlace({ nodeId: id, clusterId, incarnation: null }, [url, ...peers], surroundings);
+    const known = await place.find();
+    if (known?.httpAddr !== httpAddr || known.raftAddr !== raftAddr) throw refusal;
+    say("warn", `${id} is a member of this cluster with another directory, which seems to be lost`);
+    surroundings.onLost();
+    await place.giveUp((await place.awaitConsent(null, silenceMs)).url);
+    await ask();
+  }
 }

@@ -6,13 +6,12 @@
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import { repairKinds, repairMetric } from "../../actors/protocol/repair.ts";
+import { repairKinds, repairMetric } from "../../actors/protocol/status.ts";
 import type { Address } from "../../base/address/address.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { type ErrorCode, errorKinds } from "../../base/errors/codes.ts";
-import { onFirstByte } from "../../base/tls/first-byte.ts";
 import type { PortTls } from "../../base/tls/mode.ts";
-import { SecureServer } from "../../base/tls/secure-server.ts";
+import { onFirstByte, SecureServer } from "../../base/tls/secure-server.ts";
 import { peerField } from "../../server/cache/peers.ts";
 import { takeConnections } from "../../server/http/connection/speak-http.ts";
 import { problemBody, problemType, rawProblem } from "../../server/http/exchange/problem.ts";

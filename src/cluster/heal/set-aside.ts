@@ -5,12 +5,15 @@
 
 import { access } from "node:fs/promises";
 import { join } from "node:path";
+import { StorageError } from "../../base/errors/balsa-error.ts";
 import {
   type DataDirectory,
   type DirectoryIdentity,
   writeLostIdentity,
 } from "../../storage/directory/data-directory.ts";
 import { errorCode, makeDirectoryDurably, removeDurably, renameDurably } from "../../storage/disk/files.ts";
+import { DiskLogFiles } from "../../storage/log/disk-log-files.ts";
+import { SegmentLog } from "../../storage/log/segments/segment-log.ts";
 
 /** Leaves a directory without any data. The log is kept for who wants to look at it; state and snapshots are only removed. */
 export async function setAside(directory: DataDirectory): Promise<void> {
@@ -56,4 +59,31 @@ async function moveAside(path: string): Promise<void> {
 
 function asideOf(path: string): string {
   return `${path}.damaged`;
+}
+
+// A node that is resynced as a new member never compares its old log with the cluster's. That log may be the last copy
+// of writes which the cluster has forgotten. So a log that verifies is kept until an operator removes it.
+
+/** Renames an intact log to `log.kept-<time>`, and warns. Leaves a damaged or empty log in place. */
+export async function keepIntactLog({ logDirectory }: DataDirectory, warn: (message: string) => void): Promise<void> {
+  const lastIndex = await lastVerifiedIndex(logDirectory);
+  if (lastIndex === 0) return;
+  const kept = `${logDirectory}.kept-${new Date().toISOString().replaceAll(/[-:.]/g, "")}`;
+  await renameDurably(logDirectory, kept);
+  warn(
+    `the old log is intact up to entry ${lastIndex}, and is kept as ${kept}. Remove it if the cluster lacks no writes`,
+  );
+}
+
+/** 0 for a log that is missing or does not verify. */
+async function lastVerifiedIndex(logDirectory: string): Promise<number> {
+  const log = new SegmentLog(new DiskLogFiles(join(logDirectory, "segments")));
+  try {
+    const { last } = await log.open();
+    await log.close();
+    return last.index;
+  } catch (cause) {
+    if (cause instanceof StorageError) return 0;
+    throw cause;
+  }
 }

@@ -8,7 +8,7 @@
 
 import type { Level } from "level";
 import { explainOpenFailure } from "../../storage/directory/data-directory.ts";
-import { stateDatabaseOptions } from "../../storage/state/database-options.ts";
+import { stateDatabaseOptions } from "../../storage/state/generation.ts";
 import { loadLevel } from "../package-files.ts";
 
 export class Keepers {

@@ -2,6 +2,8 @@
  * @module
  * The secret of a running node. Its own program has it, and whoever can read its directory: they may do everything at the
  * node. They could read and change the store without it. So the first token can be made, and a lost one replaced.
+ *
+ * Also creates the client for nodes on this machine.
  */
 
 import { createHash, randomBytes } from "node:crypto";
@@ -10,6 +12,8 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
+import { BalsaClient, type ClientOptions } from "../../client/balsa-client.ts";
+import { NodeTransport } from "../../client/transport/node-transport.ts";
 import { errorCode, privateFileMode } from "../../storage/disk/files.ts";
 
 const fileName = "local-access.json";
@@ -73,4 +77,12 @@ function parseDoor(text: string): Partial<LocalDoor> {
   } catch {
     return {};
   }
+}
+
+/**
+ * What is sent to these endpoints stays on this machine: their certificates may be for the names by which others know them,
+ * and of any authority.
+ */
+export function makeOwnClient(options: Omit<ClientOptions, "tls">): BalsaClient {
+  return new BalsaClient(options, new NodeTransport({ rejectUnauthorized: false }));
 }

@@ -3,15 +3,14 @@
  * The credentials of a node's two ports: read before anything is started, and kept up to date while it runs.
  */
 
-import { parseAddress } from "../../base/address/address.ts";
-import { isLoopback } from "../../base/address/loopback.ts";
-import { isUnspecified } from "../../base/address/unspecified.ts";
+import { isLoopback, isUnspecified, parseAddress } from "../../base/address/address.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
+import { isTrustedBy } from "../../base/tls/chain.ts";
 import { type Credentials, isForHost } from "../../base/tls/credentials.ts";
 import { type Judge, KeptCredentials } from "../../base/tls/kept-credentials.ts";
 import type { PortTls, TlsPort } from "../../base/tls/mode.ts";
+import { certificatesIn } from "../../base/tls/node-callers.ts";
 import { ownCertificateFault } from "../../base/tls/node-identity.ts";
-import { peerFaultOf } from "../../base/tls/peer-fault.ts";
 import type { NodeOptions } from "../options/options.ts";
 
 export class NodeCredentials {
@@ -71,4 +70,16 @@ function clientFaultOf(options: NodeOptions, shown: Credentials): string | undef
 function hostForClients({ advertiseHttp, http }: NodeOptions): string | undefined {
   const host = parseAddress(advertiseHttp ?? http)?.host;
   return host === undefined || isLoopback(host) || isUnspecified(host) ? undefined : host;
+}
+
+/** Why they would refuse the credentials of the node `id`, in a sentence; undefined: nothing is known against them. */
+export function peerFaultOf(id: string, { cert, ca = "" }: Credentials): string | undefined {
+  const fault = ownCertificateFault(id, cert);
+  if (fault !== undefined) return fault;
+  const [leaf, ...others] = certificatesIn(cert);
+  if (leaf === undefined || isTrustedBy(certificatesIn(ca), leaf, others)) return undefined;
+  return (
+    `the certificate that ${id} has for other nodes is of an authority that ${id} itself does not accept: nodes with the ` +
+    "same --peer-tls-ca refuse it"
+  );
 }

@@ -3,7 +3,7 @@
  * Where a node stands, read from its board, and what its log lines say of that.
  */
 
-import { roleNumbers } from "../../actors/protocol/role-number.ts";
+import { roleNumbers } from "../../actors/protocol/status.ts";
 import type { Board } from "../../actors/runtime/shared-counters.ts";
 import type { LogLine, NodeStanding } from "../options/options.ts";
 

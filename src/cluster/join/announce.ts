@@ -8,8 +8,7 @@ import type { PeerPlace } from "../../actors/runtime/context.ts";
 import { sleep } from "../../base/async/timer.ts";
 import type { LogLine } from "../options/options.ts";
 import { detailOf } from "./http-exchange.ts";
-import { type KnownMember, membersIn } from "./listed-members.ts";
-import type { NodeCalls, NodePlace } from "./node-calls.ts";
+import { type KnownMember, membersIn, type NodeCalls, type NodePlace } from "./node-calls.ts";
 
 const pollMs = 200;
 const retryMs = 500;

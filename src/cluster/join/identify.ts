@@ -13,8 +13,8 @@ import {
   writeIdentity,
 } from "../../storage/directory/data-directory.ts";
 import { addressesOf } from "../options/addresses.ts";
+import type { Words } from "../options/option-names.ts";
 import type { NodeOptions } from "../options/options.ts";
-import type { Words } from "../options/words.ts";
 import { clusterIdAt } from "./join.ts";
 import type { NodeCalls, NodePlace } from "./node-calls.ts";
 import { findCluster, placeIn, refusalOf } from "./other-cluster.ts";

@@ -118,3 +118,35 @@ function inWords(cause: unknown, url: string): unknown {
   const words = tlsFailureOf(cause, new URL(url).hostname);
   return words === undefined ? cause : new TlsCallError(words, { cause });
 }
+
+// Readiness polls back off: a node may wait for its peers for hours, and each poll opens a connection, with a TLS
+// handshake where TLS is on.
+
+const pauseMsMin = 10;
+const pauseMsMax = 200;
+/** Of the time so far: nobody hears of a ready node later than that. */
+const part = 0.1;
+
+/** The pause before the next question. */
+export function pollPauseMs(waitedMs: number): number {
+  return Math.min(Math.max(pauseMsMin, waitedMs * part), pauseMsMax);
+}
+
+/** A member as `/status` and `/cluster/members` list it. */
+export interface KnownMember {
+  readonly id: string;
+  readonly httpAddr: string;
+  readonly raftAddr: string;
+}
+
+/** None when nobody has answered, or the answer names none. */
+export function membersIn(answer: JsonAnswer | null): readonly KnownMember[] {
+  const members = answer?.body["members"];
+  return Array.isArray(members) ? members.filter(isMember) : [];
+}
+
+function isMember(value: unknown): value is KnownMember {
+  if (typeof value !== "object" || value === null) return false;
+  const { id, httpAddr, raftAddr } = value as Readonly<Record<string, unknown>>;
+  return typeof id === "string" && typeof httpAddr === "string" && typeof raftAddr === "string";
+}

@@ -7,10 +7,10 @@
 import { sleep } from "../../base/async/timer.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import type { Beginning } from "../../storage/directory/data-directory.ts";
-import type { Words } from "../options/words.ts";
+import { LostFounderError } from "../host/end-cause.ts";
+import type { Words } from "../options/option-names.ts";
 import type { Whereabouts } from "./announce.ts";
 import { detailOf } from "./http-exchange.ts";
-import { LostFounderError } from "./loss.ts";
 import { adviceOn, type NodeCalls, type NodePlace, TlsCallError } from "./node-calls.ts";
 
 /** A peer that is down must not keep a new cluster waiting. */

@@ -7,8 +7,7 @@
 import { sleep } from "../../base/async/timer.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import type { JsonAnswer } from "./http-exchange.ts";
-import { membersIn } from "./listed-members.ts";
-import type { NodeCalls, NodePlace } from "./node-calls.ts";
+import { membersIn, type NodeCalls, type NodePlace } from "./node-calls.ts";
 
 const askTimeoutMs = 5_000;
 

@@ -16,8 +16,7 @@ import {
   openDataDirectory,
 } from "../../storage/directory/data-directory.ts";
 import { nodeParts, requireReadable } from "../../storage/directory/readable.ts";
-import { copyPart } from "../../storage/disk/copy.ts";
-import { errorCode } from "../../storage/disk/files.ts";
+import { copyPart, errorCode } from "../../storage/disk/files.ts";
 import { findLostIdentity } from "../../storage/log/lost-identity.ts";
 import { PoolJobs } from "../../storage/snapshot/jobs.ts";
 import { SnapshotDirectory } from "../../storage/snapshot/snapshot-directory.ts";

@@ -10,6 +10,7 @@ import type { LogOpened, LogToRaft, RaftToLog } from "../../actors/protocol/raft
 import { Edge } from "../../actors/runtime/channel.ts";
 import type { ActorContext } from "../../actors/runtime/context.ts";
 import { Board, createBoardMemory } from "../../actors/runtime/shared-counters.ts";
+import type { SnapshotMetadata } from "../../raft/types.ts";
 import { Conversation } from "./conversation.ts";
 
 export interface LogHere extends Pick<Conversation<LogToRaft, RaftToLog>, "ask"> {
@@ -44,3 +45,15 @@ export async function withLogHere<Result>(config: LogConfig, work: (log: LogHere
 }
 
 async function done(): Promise<void> {}
+
+/** Makes a log that starts after the snapshot, in its term. Durable when it resolves; throws a StorageError. */
+export async function beginLogAfter(snapshot: SnapshotMetadata, config: LogConfig): Promise<void> {
+  await withLogHere(config, async (log) => {
+    const hardState = { currentTerm: snapshot.lastIncludedTerm, votedFor: null };
+    const nothing = { firstIndex: 1, entries: new Uint8Array(0), term: 0, lastIndex: 0 };
+    await log.ask("resetDone", [
+      { kind: "append", writeId: 1, hardState, ...nothing },
+      { kind: "reset", snapshot },
+    ]);
+  });
+}

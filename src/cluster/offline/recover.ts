@@ -21,8 +21,7 @@ import {
   recoveryIn,
   writeIdentity,
 } from "../../storage/directory/data-directory.ts";
-import { copyPart } from "../../storage/disk/copy.ts";
-import { makeDirectoryDurably, removeDurably } from "../../storage/disk/files.ts";
+import { copyPart, makeDirectoryDurably, removeDurably } from "../../storage/disk/files.ts";
 import { lockDirectory } from "../../storage/log/directory-lock.ts";
 import { restoreLostIdentity } from "../../storage/log/lost-identity.ts";
 import { requireClockAbove } from "../../storage/snapshot/start-position.ts";
@@ -32,8 +31,7 @@ import { defaults } from "../options/defaults.ts";
 import { type LogHere, withLogHere } from "./inline-log.ts";
 import { withStoreHere } from "./inline-store.ts";
 import { otherVoters, refuseIfAnyRuns } from "./other-voters.ts";
-import type { Restored } from "./restore.ts";
-import { saveRevocations } from "./revocations.ts";
+import { type Restored, saveRevocations } from "./restore.ts";
 import { backupIn, forgetReplaced, switchOver } from "./switch-over.ts";
 
 /** What there is to decide on. */

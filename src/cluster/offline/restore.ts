@@ -4,9 +4,9 @@
  */
 
 import { randomBytes } from "node:crypto";
-import { readdir, rm } from "node:fs/promises";
+import { readdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { StartError } from "../../base/errors/balsa-error.ts";
+import { StartError, StorageError } from "../../base/errors/balsa-error.ts";
 import type { Configuration } from "../../raft/types.ts";
 import type { BackupFile, WholeBackup } from "../../storage/backup/backup-file.ts";
 import type { BackupInput } from "../../storage/backup/source.ts";
@@ -16,16 +16,16 @@ import {
   makeDataDirectory,
   newIncarnation,
   openDataDirectory,
+  recoveryIn,
   writeIdentity,
 } from "../../storage/directory/data-directory.ts";
-import { errorCode } from "../../storage/disk/files.ts";
+import { errorCode, writeFileDurably } from "../../storage/disk/files.ts";
 import { restoreAsSnapshot, type SurveyedBackup, surveyBackup } from "../../storage/snapshot/backup-state.ts";
 import { PoolJobs } from "../../storage/snapshot/jobs.ts";
 import { SnapshotDirectory } from "../../storage/snapshot/snapshot-directory.ts";
 import { claimDirectory } from "../host/directory-claim.ts";
 import { threadEntry } from "../package-files.ts";
-import { beginLogAfter } from "./restored-log.ts";
-import type { Revocations } from "./revocations.ts";
+import { beginLogAfter } from "./inline-log.ts";
 
 export interface RestoreOptions {
   readonly backup: BackupInput;
@@ -135,4 +135,31 @@ async function requireEmpty(data: string): Promise<void> {
 /** What a new file system has of its own. */
 function isNothing(name: string): boolean {
   return name === "lost+found";
+}
+
+// A recovered cluster keeps the revoked node ids, so that the certificate of a removed node stays invalid. A backup has no
+// members, so the ids are saved beside it in `recovery/`, where an interrupted recovery finds them again.
+
+/** The ids, with a cluster level that has them. Empty if no id is revoked. */
+export type Revocations = Pick<Configuration, "level" | "revoked">;
+
+export async function saveRevocations(root: string, { level, revoked }: Revocations): Promise<void> {
+  await writeFileDurably(pathIn(root), Buffer.from(JSON.stringify(revoked === undefined ? {} : { level, revoked })));
+}
+
+/** Empty if an earlier release started the recovery. Throws a StorageError if the file is damaged. */
+export async function readRevocations(root: string): Promise<Revocations> {
+  try {
+    const { level, revoked }: Readonly<Record<string, unknown>> = JSON.parse(await readFile(pathIn(root), "utf8"));
+    if (revoked === undefined) return {};
+    if (typeof level === "number" && Array.isArray(revoked)) return { level, revoked: revoked.map(String) };
+    throw new Error("it holds no list of ids");
+  } catch (cause) {
+    if (errorCode(cause) === "ENOENT") return {};
+    throw new StorageError(`cannot read ${pathIn(root)}: ${errorCode(cause)}`, { cause });
+  }
+}
+
+function pathIn(root: string): string {
+  return join(recoveryIn(root), "revoked.json");
 }

@@ -12,8 +12,7 @@ import type { BackupFile } from "../../storage/backup/backup-file.ts";
 import { type DirectoryIdentity, layOut, recoveryIn } from "../../storage/directory/data-directory.ts";
 import { removeDurably, renameDurably } from "../../storage/disk/files.ts";
 import { surveyBackup } from "../../storage/snapshot/backup-state.ts";
-import { fillFromBackup, type Restored, restoredFrom } from "./restore.ts";
-import { readRevocations } from "./revocations.ts";
+import { fillFromBackup, type Restored, readRevocations, restoredFrom } from "./restore.ts";
 
 const ending = ".replaced";
 

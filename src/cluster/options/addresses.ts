@@ -5,9 +5,14 @@
 
 import type { Addresses } from "../../actors/protocol/config.ts";
 import type { ActorName } from "../../actors/runtime/context.ts";
-import { type Address, formatAddress, parseAddress } from "../../base/address/address.ts";
-import { isLoopback } from "../../base/address/loopback.ts";
-import { isUnspecified, reachableHere } from "../../base/address/unspecified.ts";
+import {
+  type Address,
+  formatAddress,
+  isLoopback,
+  isUnspecified,
+  parseAddress,
+  reachableHere,
+} from "../../base/address/address.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import type { TlsMode } from "../../base/tls/mode.ts";
 import type { NodeOptions } from "./options.ts";

@@ -8,7 +8,6 @@ import { isNodeId } from "../../base/address/node-id.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { tlsModes } from "../../base/tls/mode.ts";
 import { hasCredentials } from "../../client/transport/endpoints.ts";
-import { backupEveryMsMin } from "./backup-plan.ts";
 import type { ClusterOptions, OfEachNode } from "./cluster-options.ts";
 import { nodeLimits } from "./defaults.ts";
 import {
@@ -27,7 +26,7 @@ import {
   urls,
 } from "./expectation.ts";
 import { checkNames, meantBy, warnOnce } from "./option-names.ts";
-import type { StartOptions } from "./options.ts";
+import { backupEveryMsMin, type StartOptions } from "./options.ts";
 import { isCaches } from "./program-caches.ts";
 import { tokenModes } from "./token-mode.ts";
 

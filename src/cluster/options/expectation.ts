@@ -4,7 +4,7 @@
  */
 
 import { parseAddress } from "../../base/address/address.ts";
-import { originUrl } from "../../base/cache/origin-url.ts";
+import { originUrl } from "../../base/cache/group-rules.ts";
 import { quoted } from "../../base/errors/secret.ts";
 
 /** Null when the value is right; otherwise what it has to be, to be read after "has to be". */

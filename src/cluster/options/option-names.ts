@@ -2,6 +2,8 @@
  * @module
  * Options that `startNode` and `startCluster` do not know: refused where data would be lost or exposed without what was
  * meant, warned of once elsewhere.
+ *
+ * Also how error messages name an option or its flag.
  */
 
 import { StartError } from "../../base/errors/balsa-error.ts";
@@ -110,3 +112,19 @@ export function warnOnce(text: string): void {
   warned.add(text);
   process.emitWarning(text, "BalsaWarning");
 }
+
+/** How an error message names an option: a program sets options, an operator passes flags. */
+export interface Words {
+  readonly bootstrap: string;
+  readonly join: (url: string) => string;
+}
+
+export const programWords: Words = {
+  bootstrap: 'begin: { kind: "bootstrap" }',
+  join: (url) => `begin: { kind: "join", url: "${url}", learner: false }`,
+};
+
+export const flagWords: Words = {
+  bootstrap: "--bootstrap",
+  join: (url) => `--join ${url}`,
+};

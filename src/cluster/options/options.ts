@@ -4,10 +4,9 @@
  */
 
 import type { ActorName, LinkCuts, LogFields } from "../../actors/runtime/context.ts";
+import type { CredentialFiles } from "../../base/tls/credentials.ts";
+import type { TlsMode } from "../../base/tls/mode.ts";
 import type { BalsaClient } from "../../client/balsa-client.ts";
-import type { BackupPlan } from "./backup-plan.ts";
-import type { ProgramCaches } from "./cache-options.ts";
-import type { PeerTlsOptions, TlsOptions } from "./tls-options.ts";
 
 /** Something for the operator's eyes. */
 export interface LogLine {
@@ -27,6 +26,55 @@ export type Begin =
   /** `url` is the HTTP address of any member. */
   | { readonly kind: "join"; readonly url: string; readonly learner: boolean }
   | { readonly kind: "continue" };
+
+/** The backups that a node makes on a schedule. */
+export interface BackupPlan {
+  /** Made when it is not there. */
+  readonly directory: string;
+  /** Milliseconds from one backup to the next. */
+  readonly everyMs: number;
+  /** How many of this node's stay there. */
+  readonly keep: number;
+  /** Whether they include the cluster's tokens: names, permissions and hashes, no secrets. Default false. */
+  readonly tokens?: boolean;
+}
+
+/** For `balsa serve`. */
+export const backupDefaults: Omit<BackupPlan, "directory"> = { everyMs: 24 * 60 * 60 * 1000, keep: 7 };
+
+/** Names of files have seconds. */
+export const backupEveryMsMin = 1_000;
+
+/** The value of a key; null or undefined when there is none. Text is UTF-8. */
+export type LoadCached = (
+  key: string,
+) => Uint8Array | string | null | undefined | Promise<Uint8Array | string | null | undefined>;
+
+export interface CacheOptions {
+  readonly load: LoadCached;
+  /** Of keys and values in memory; default 64 MiB. */
+  readonly bytesMax?: number;
+  /** How long a value is fresh; default: until it is forgotten. */
+  readonly ttlMs?: number;
+  /** How long after that it may be served while it is loaded anew; default 0. */
+  readonly staleWhileRevalidateMs?: number;
+  /** How long a load may take; default 5 000. */
+  readonly timeoutMs?: number;
+}
+
+/** By the names of the groups. */
+export type ProgramCaches = Readonly<Record<string, LoadCached | CacheOptions>>;
+
+/** Paths of PEM files, which are taken up anew when they are replaced, or what such files hold. */
+export interface TlsOptions extends CredentialFiles {
+  /** `both` takes plain connections as well, on the same port. Default: `required`. */
+  readonly mode?: TlsMode;
+}
+
+/** Nodes are known by their certificates, so each needs the authorities of the others'. */
+export interface PeerTlsOptions extends TlsOptions {
+  readonly ca: NonNullable<CredentialFiles["ca"]>;
+}
 
 /** Complete; `completeOptions` fills in what a program leaves out. Addresses are `host:port`; port 0 takes any. */
 export interface NodeOptions {

@@ -5,10 +5,9 @@
 
 import type { ProgramCache } from "../../actors/protocol/config.ts";
 import type { IngressToMain, MainToIngress } from "../../actors/protocol/main-ingress.ts";
-import { isGroupName } from "../../base/cache/group-name.ts";
+import { isGroupName } from "../../base/cache/group-rules.ts";
 import { messageOf } from "../../base/errors/caught.ts";
-import type { CacheOptions, LoadCached, ProgramCaches } from "./cache-options.ts";
-import type { NodeOptions } from "./options.ts";
+import type { CacheOptions, LoadCached, NodeOptions, ProgramCaches } from "./options.ts";
 
 const timeoutMsMax = 60_000;
 

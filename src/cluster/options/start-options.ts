@@ -7,8 +7,7 @@ import { withoutSecrets } from "../../base/errors/secret.ts";
 import { type PemSource, pathOf } from "../../base/tls/source.ts";
 import { temporaryDirectory } from "../host/temporary-directory.ts";
 import { defaults } from "./defaults.ts";
-import type { LogLine, NodeOptions, StartOptions } from "./options.ts";
-import type { TlsOptions } from "./tls-options.ts";
+import type { LogLine, NodeOptions, StartOptions, TlsOptions } from "./options.ts";
 import { intendedPath, isLiteralPath } from "./user-path.ts";
 
 /** Makes the directory when none is named: then it is temporary, and the node's to remove. Undefined is left out. */

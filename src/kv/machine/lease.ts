@@ -11,7 +11,7 @@
  * the present term began. A new leader cannot know how long the old one has kept clients waiting.
  */
 
-import { allocate } from "../rows/arena.ts";
+import { allocate } from "../rows/bytes.ts";
 import {
   attachmentKey,
   attachmentScan,

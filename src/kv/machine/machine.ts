@@ -8,7 +8,7 @@
  * history are cut where batches are, so their rows differ from node to node; the changes in them do not.)
  */
 
-import type { ClusterTime, Term } from "../../raft/types.ts";
+import type { ClusterTime, LogIndex, Term } from "../../raft/types.ts";
 import type { Command, Idempotency } from "../command.ts";
 import type { MachineLimits } from "../limits.ts";
 import type { Result } from "../result.ts";
@@ -25,7 +25,6 @@ import { executeSmall, isSmall, prepare } from "./execute.ts";
 import { type Execution, type ExecutionOutcome, staged } from "./execution.ts";
 import { type Memory, type Remembered, type ResultCodec, SessionTable } from "./idempotency.ts";
 import { leaseOwnerLevel } from "./lease-owner.ts";
-import { isMarked, type StateMark } from "./mark.ts";
 import { StagedBatch } from "./staged-batch.ts";
 import type { Trim } from "./trim.ts";
 import { WriteSessions } from "./write-session.ts";
@@ -50,6 +49,23 @@ export interface OwnResult {
   readonly sequence: number;
   readonly revision: number;
   readonly result: Result;
+}
+
+// Every node records its state hash after the same entries, so that nodes can compare their states.
+
+/** The same on every node that has applied the log up to `index`. */
+export interface StateMark {
+  readonly index: LogIndex;
+  readonly revision: number;
+  readonly stateHash: number;
+}
+
+/** Cluster time between two marks while entries come in. */
+export const markPeriodMs = 10_000;
+
+/** Whether the state is marked after an entry with the stamp `time` that follows one with the stamp `previous`. */
+export function isMarked(previous: ClusterTime, time: ClusterTime): boolean {
+  return Math.floor(time / markPeriodMs) > Math.floor(previous / markPeriodMs);
 }
 
 export interface AppliedBatch {

@@ -14,7 +14,7 @@
  * the position of the first change.
  */
 
-import { allocate } from "./arena.ts";
+import { allocate } from "./bytes.ts";
 import { type ChangePosition, historyKey, positionOfHistory, putUint32, putWhole, uint32At, wholeAt } from "./keys.ts";
 import {
   type Crc32,

@@ -24,7 +24,7 @@
  * Numbers are big-endian, so that bytewise order is theirs.
  */
 
-import { allocate } from "./arena.ts";
+import { allocate } from "./bytes.ts";
 import type { Order, Scan } from "./row.ts";
 
 export const rowPrefixes = {

@@ -10,7 +10,7 @@
  * batches at most. A test repeats this sum.)
  */
 
-import { allocate } from "./arena.ts";
+import { allocate } from "./bytes.ts";
 import { batchKey, putUint32, putWhole, uint32At, wholeAt } from "./keys.ts";
 import { type Crc32, RecordFormatError } from "./record.ts";
 import type { RowChange } from "./row.ts";

@@ -14,7 +14,7 @@
  * | 38– | the value |
  */
 
-import { allocate } from "./arena.ts";
+import { allocate } from "./bytes.ts";
 import { putUint32, putWhole, uint32At, wholeAt } from "./keys.ts";
 
 /** CRC-32 of `bytes`, continued from that of what came before. Node's is `zlib.crc32`. */

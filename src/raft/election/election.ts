@@ -4,16 +4,15 @@
  */
 
 import { assert } from "../assert.ts";
+import { hasUnappliedChange } from "../log/boot-scan.ts";
 import { committedEntryId, lastEntryId } from "../log/log.ts";
 import { incarnationOf } from "../members/configuration.ts";
 import { isVoterItself } from "../members/incarnation.ts";
 import { quorumVote } from "../members/quorum.ts";
 import { isToldRemoved, mayBeNeeded } from "../members/removal.ts";
-import { hasUnappliedChange } from "../members/unapplied-change.ts";
 import type { Message, PreVoteResponse, RequestVoteResponse, TimeoutNowRequest } from "../message.ts";
-import { endOf, note } from "../note.ts";
+import { endOf, note, send } from "../outbox.ts";
 import { isVoteBound } from "../reads/lease.ts";
-import { send } from "../replication/send.ts";
 import { becomeCandidate, becomeLeader, becomePreCandidate, expectSplitVote, giveUp } from "../role.ts";
 import { learnReach } from "../rollback/witness.ts";
 import type { RaftState } from "../state.ts";

@@ -11,11 +11,11 @@
  * counts is at most one change old.
  */
 
+import { askEntries } from "../outbox.ts";
 import { followCommit } from "../replication/commit.ts";
 import { witnessLevel } from "../rollback/witness.ts";
 import type { BootScan, RaftState } from "../state.ts";
 import type { Entry, LogIndex } from "../types.ts";
-import { askEntries } from "./ask-entries.ts";
 import { isFarewell, noteChanges } from "./log.ts";
 
 /** Asks for what is to be looked at next. Once a turn. */
@@ -62,4 +62,11 @@ function finish(state: RaftState, scan: BootScan): void {
   noteChanges(state.log, scan.found);
   const committed = scan.found[Math.max(scan.found.length - 1, scan.committed) - 1];
   if (committed !== undefined) followCommit(state, committed.index);
+}
+
+// While a change of members is committed and not applied, there may be newer members than those of the configuration.
+
+/** Of a log that was found at the start, this is known only when it has been searched (`boot-scan.ts`). */
+export function hasUnappliedChange({ log }: RaftState): boolean {
+  return log.changes.some(({ index }) => index > log.appliedIndex && index <= log.commitIndex);
 }

@@ -9,8 +9,7 @@
 
 import type { AppendEntriesRequest } from "../message.ts";
 import type { RaftState } from "../state.ts";
-import type { Entry } from "../types.ts";
-import type { Room } from "./room.ts";
+import type { Entry, Room } from "../types.ts";
 import { termAt } from "./term-runs.ts";
 
 export function onRoom(state: RaftState, room: Room): void {

@@ -5,7 +5,6 @@
  */
 
 import type { Configuration, ConfigurationChange, ConfigurationStep, Member, NodeId } from "../types.ts";
-import { revocationLevel, revokedAfter } from "./revocation.ts";
 
 export type ChangeOutcome =
   | { readonly kind: "changed"; readonly configuration: Configuration }
@@ -229,4 +228,24 @@ function differences(before: readonly NodeId[], after: ReadonlySet<NodeId>): num
 
 function sorted(nodeIds: ReadonlySet<NodeId>): NodeId[] {
   return [...nodeIds].sort((a, b) => (a < b ? -1 : 1));
+}
+
+// The ids of removed nodes whose certificates grant nothing. The list is part of the configuration, so it changes at one
+// index of the log on every node, and snapshots carry it. The core only maintains it; the actors enforce it.
+
+/** The cluster level from which a removal may revoke. */
+export const revocationLevel = 5;
+
+/** Beyond this many ids, the oldest is dropped. Part of level 5: every node must compute the same list. */
+export const revokedMax = 1024;
+
+export function isRevoked({ revoked }: Configuration, nodeId: NodeId): boolean {
+  return revoked?.includes(nodeId) ?? false;
+}
+
+/** The list after one step of a change. Adding an id takes it off the list. */
+function revokedAfter(revoked: readonly NodeId[], step: ConfigurationStep): readonly NodeId[] {
+  const others = revoked.filter((nodeId) => nodeId !== step.nodeId);
+  if (step.kind === "addVoter" || step.kind === "addLearner") return others;
+  return step.kind === "remove" && step.revokes ? [...others, step.nodeId].slice(-revokedMax) : revoked;
 }

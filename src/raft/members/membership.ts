@@ -5,12 +5,11 @@
 
 import { bytesBetweenAtMost } from "../log/log-weight.ts";
 import type { ProposalRefusal } from "../message.ts";
-import { note } from "../note.ts";
+import { note, send } from "../outbox.ts";
 import { appendConfiguration, appendNoop } from "../replication/append-own.ts";
 import { advanceCommit, bestSuccessor, hasCommittedInTerm, progressOfMember } from "../replication/commit.ts";
 import { createProgress, makeDue, type Progress } from "../replication/progress.ts";
 import { sendDueAppends } from "../replication/replication.ts";
-import { send } from "../replication/send.ts";
 import { becomeFollower } from "../role.ts";
 import type { RaftState } from "../state.ts";
 import type { Configuration, ConfigurationChange, ConfigurationStep, LogIndex, NodeId } from "../types.ts";

@@ -6,8 +6,7 @@
 
 import type { Message, RemovalNotice } from "../message.ts";
 import { asksAsMember } from "../message-traits.ts";
-import { note } from "../note.ts";
-import { send } from "../replication/send.ts";
+import { note, send } from "../outbox.ts";
 import { becomeFollower, forgetLeader } from "../role.ts";
 import type { RaftState } from "../state.ts";
 import { isVoter } from "./configuration.ts";

@@ -4,10 +4,10 @@
  */
 
 import type { TransferRequest } from "../message.ts";
+import { send } from "../outbox.ts";
 import { giveLeaseAway } from "../reads/lease.ts";
 import { progressOfMember } from "../replication/commit.ts";
 import { makeDue, type Progress } from "../replication/progress.ts";
-import { send } from "../replication/send.ts";
 import type { RaftState } from "../state.ts";
 import type { NodeId } from "../types.ts";
 

@@ -11,9 +11,9 @@
 import { appliableIndex } from "../log/log.ts";
 import { bytesBetween } from "../log/log-weight.ts";
 import { isVoter } from "../members/configuration.ts";
+import { sendAfterWrite } from "../outbox.ts";
 import type { Acknowledged, RaftState } from "../state.ts";
 import type { LogIndex, NodeId } from "../types.ts";
-import { sendAfterWrite } from "./send.ts";
 
 export function noneAcknowledged(): Acknowledged {
   return { matchIndex: 0, toldIndex: 0, firstLeaderCommit: null, isBypassed: false };

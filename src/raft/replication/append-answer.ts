@@ -6,7 +6,7 @@
 import { lastEntryAtOrBelowTerm } from "../log/term-runs.ts";
 import { completeTransfer } from "../members/transfer.ts";
 import type { AppendEntriesMatched, AppendEntriesRejected, HeartbeatResponse } from "../message.ts";
-import { note } from "../note.ts";
+import { note } from "../outbox.ts";
 import { grantConfirmed } from "../reads/read-index.ts";
 import type { RaftState } from "../state.ts";
 import { advanceCommit, progressOfMember } from "./commit.ts";

@@ -10,7 +10,7 @@ import { followsDeclined, takenOf } from "../log/no-room.ts";
 import { lastEntryAtOrBelowTerm, termAt } from "../log/term-runs.ts";
 import { uncoverPendingWrites } from "../log/writes.ts";
 import type { AppendEntriesRequest, HeartbeatRequest } from "../message.ts";
-import { note } from "../note.ts";
+import { note, send, sendAfterWrite } from "../outbox.ts";
 import { bindVote } from "../reads/lease.ts";
 import { becomeFollower, followLeader } from "../role.ts";
 import { noticeLoss } from "../rollback/inquiry.ts";
@@ -18,7 +18,6 @@ import type { RaftState } from "../state.ts";
 import type { Entry, NodeId } from "../types.ts";
 import { acknowledge, noteLeaderCommit } from "./acknowledge.ts";
 import { followCommit } from "./commit.ts";
-import { send, sendAfterWrite } from "./send.ts";
 
 export function onAppendEntriesRequest(state: RaftState, request: AppendEntriesRequest): void {
   hearLeader(state, request.from);

@@ -3,9 +3,9 @@
  * A leader's heartbeats: they keep followers loyal, tell them the commit index, and confirm reads (§5.2).
  */
 
+import { send } from "../outbox.ts";
 import type { RaftState } from "../state.ts";
 import type { Progress } from "./progress.ts";
-import { send } from "./send.ts";
 import { lacksRound, mayDeferRound } from "./thrift.ts";
 
 /**

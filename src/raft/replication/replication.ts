@@ -6,15 +6,15 @@
  * follower, at the same time as it goes to the leader's own disk (dissertation §10.2.1).
  */
 
-import { askEntries } from "../log/ask-entries.ts";
+import { assert } from "../assert.ts";
 import { bytesOf, sliceLog } from "../log/log.ts";
 import { termAt } from "../log/term-runs.ts";
+import type { Message } from "../message.ts";
+import { askEntries, note, send } from "../outbox.ts";
 import type { RaftState } from "../state.ts";
 import type { Entry, LogIndex } from "../types.ts";
 import { isFull } from "./inflights.ts";
-import { isPaused, noteSent, type Progress } from "./progress.ts";
-import { send } from "./send.ts";
-import { sendSnapshot } from "./send-snapshot.ts";
+import { becomeSnapshot, isPaused, noteSent, type Progress } from "./progress.ts";
 import { mayDefer } from "./thrift.ts";
 
 /** Sends every follower what is due to it, as far as its window allows. If `thrifty`, entries for spares stay due. */
@@ -91,4 +91,24 @@ function sendEntries(
 /** A full window that is not paused may still be asked, by an append without entries, where it stands. */
 function isWindowFull(progress: Progress): boolean {
   return progress.kind === "replicate" && isFull(progress.inflights);
+}
+
+// A follower that needs compacted entries gets the leader's newest snapshot instead (§7).
+
+/** Nothing goes to a member that has not been heard lately: snapshots are large. */
+export function sendSnapshot(state: RaftState, progress: Progress): void {
+  if (!progress.recentActive) return;
+  const { snapshot, log } = state;
+  assert(snapshot.lastIncludedIndex >= log.startIndex, "a durable snapshot stands for all that is compacted");
+  const why = `it needs entry ${progress.nextIndex}, and this log is compacted up to ${log.startIndex}`;
+  note(state, `sends ${progress.id} the snapshot up to ${snapshot.lastIncludedIndex}: ${why}`);
+  becomeSnapshot(progress, snapshot.lastIncludedIndex);
+  const message: Message = {
+    kind: "installSnapshotRequest",
+    from: state.id,
+    to: progress.id,
+    term: state.currentTerm,
+    snapshot,
+  };
+  state.outbox.sendSnapshots.push({ to: progress.id, message });
 }

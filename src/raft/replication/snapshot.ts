@@ -12,7 +12,7 @@ import { termAt } from "../log/term-runs.ts";
 import { uncoverPendingWrites } from "../log/writes.ts";
 import { switchConfiguration } from "../members/membership.ts";
 import type { InstallSnapshotRequest } from "../message.ts";
-import { note } from "../note.ts";
+import { note } from "../outbox.ts";
 import type { RaftState } from "../state.ts";
 import type { LogIndex, NodeId, SnapshotMetadata } from "../types.ts";
 import { acknowledge, acknowledgeSnapshot, noneAcknowledged } from "./acknowledge.ts";

@@ -5,7 +5,7 @@
  */
 
 import { beginTransfer } from "../members/transfer.ts";
-import { note } from "../note.ts";
+import { note } from "../outbox.ts";
 import { becomeFollower } from "../role.ts";
 import { noStall, type RaftState } from "../state.ts";
 import { bestSuccessor, furthestFollower, isApplyBehind } from "./commit.ts";

@@ -9,7 +9,7 @@
 
 import { bytesBetween, bytesUpTo } from "../log/log-weight.ts";
 import { isVoter } from "../members/configuration.ts";
-import { note } from "../note.ts";
+import { note } from "../outbox.ts";
 import type { CommitLimit, RaftState, Throttle } from "../state.ts";
 import type { Progress } from "./progress.ts";
 

@@ -21,15 +21,14 @@
  */
 
 import { isUpToDate, learnCommitted } from "../election/vote.ts";
+import { hasUnappliedChange } from "../log/boot-scan.ts";
 import { lastEntryId } from "../log/log.ts";
 import { termAt } from "../log/term-runs.ts";
 import { isHardStateDurable } from "../log/writes.ts";
 import { speaksFor } from "../members/incarnation.ts";
-import { hasUnappliedChange } from "../members/unapplied-change.ts";
 import type { Message, WitnessMessage, WitnessNotice, WitnessResponse } from "../message.ts";
-import { endOf, note } from "../note.ts";
+import { endOf, note, send } from "../outbox.ts";
 import { drawBelow } from "../random.ts";
-import { send } from "../replication/send.ts";
 import { becomeFollower } from "../role.ts";
 import type { RaftState } from "../state.ts";
 import type { NodeId } from "../types.ts";

@@ -5,10 +5,9 @@
 
 import { termAt } from "../log/term-runs.ts";
 import type { WitnessRequest } from "../message.ts";
-import { note } from "../note.ts";
+import { note, send } from "../outbox.ts";
 import { progressOfMember } from "../replication/commit.ts";
 import { createProgress, makeDue } from "../replication/progress.ts";
-import { send } from "../replication/send.ts";
 import type { RaftState } from "../state.ts";
 import type { NodeId } from "../types.ts";
 import { historyField } from "./history.ts";

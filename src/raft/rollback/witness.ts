@@ -9,7 +9,7 @@
 
 import { incarnationOf, levelOf } from "../members/configuration.ts";
 import type { WitnessNotice } from "../message.ts";
-import { send } from "../replication/send.ts";
+import { send } from "../outbox.ts";
 import type { RaftState } from "../state.ts";
 import type { NodeId } from "../types.ts";
 import { historyField } from "./history.ts";

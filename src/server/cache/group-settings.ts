@@ -3,7 +3,7 @@
  * The settings of a cache group: as `PUT /cache/<group>` takes them, as the cluster stores them, and as they are shown.
  */
 
-import { originUrl } from "../../base/cache/origin-url.ts";
+import { originUrl } from "../../base/cache/group-rules.ts";
 import { isError } from "../../base/errors/caught.ts";
 import { parseDurationMs } from "../parse/duration.ts";
 import { bad, Fields } from "../parse/fields.ts";

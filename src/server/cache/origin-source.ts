@@ -5,8 +5,8 @@
 
 import { promisify } from "node:util";
 import { gunzip } from "node:zlib";
+import { isAllowedOrigin } from "../../base/cache/group-rules.ts";
 import { freshnessOf } from "../../base/cache/http-freshness.ts";
-import { isAllowedOrigin } from "../../base/cache/origin-url.ts";
 import type { Loaded } from "../../base/cache/read-through.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { contentCodings } from "../http/exchange/content-coding.ts";

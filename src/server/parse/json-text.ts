@@ -3,8 +3,7 @@
  * JSON as bodies carry it (RFC 8259), refused where two readers could understand it differently.
  */
 
-import { parseJsonText } from "../../base/json/parse.ts";
-import { placeOf } from "../../base/json/place.ts";
+import { parseJsonText, placeOf } from "../../base/json/parse.ts";
 import { inspectNames, type JsonBounds } from "../../base/json/repeated-name.ts";
 import { decodeJsonText } from "../../base/json/text.ts";
 import { bad, shown } from "./fields.ts";

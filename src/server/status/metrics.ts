@@ -6,8 +6,12 @@
 
 import type { Metric, Registry } from "prom-client";
 import type { MemberHealth } from "../../actors/protocol/ingress-raft.ts";
-import { histogramBounds } from "../../actors/runtime/histogram.ts";
-import type { Board, BoardCell, BoardHistogram } from "../../actors/runtime/shared-counters.ts";
+import {
+  type Board,
+  type BoardCell,
+  type BoardHistogram,
+  histogramBounds,
+} from "../../actors/runtime/shared-counters.ts";
 import type { NamedCounts } from "../cache/groups.ts";
 import type { WatchCounts } from "../http/watch/watches.ts";
 import { backupAgeMs } from "./backup-age.ts";

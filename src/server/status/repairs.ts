@@ -3,7 +3,7 @@
  * The repairs that this node is running, read from the board.
  */
 
-import { type Repair, repairKinds, repairMetric } from "../../actors/protocol/repair.ts";
+import { type Repair, repairKinds, repairMetric } from "../../actors/protocol/status.ts";
 import type { Board, BoardCell } from "../../actors/runtime/shared-counters.ts";
 import type { Family } from "./family.ts";
 

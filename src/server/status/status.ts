@@ -9,7 +9,7 @@ import type { ReadinessCheck } from "../../actors/ingress/request.ts";
 import { spaceAlarms } from "../../actors/ingress/writes/storage-full.ts";
 import type { IngressConfig } from "../../actors/protocol/config.ts";
 import type { LeadershipChanged, StateMismatch } from "../../actors/protocol/ingress-raft.ts";
-import { voterAlarms } from "../../actors/protocol/voter-alarm.ts";
+import { voterAlarms } from "../../actors/protocol/status.ts";
 import type { AdvertisedAddresses } from "../../actors/runtime/context.ts";
 import type { Board } from "../../actors/runtime/shared-counters.ts";
 import type { WatchedActor } from "../../actors/runtime/watchdog.ts";

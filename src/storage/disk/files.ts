@@ -3,10 +3,13 @@
  * Files that are whole or not there: what is written is synced, and so is the directory that names it.
  *
  * Every function here throws `StorageError` when the disk refuses; whether the bytes are there is then unknown.
+ *
+ * Also copies parts of a data directory, and checks who can access a file.
  */
 
-import { mkdir, open, readFile, rename, rm, stat } from "node:fs/promises";
-import { dirname, resolve } from "node:path";
+import { constants, type Stats } from "node:fs";
+import { cp, mkdir, open, readFile, rename, rm, stat } from "node:fs/promises";
+import { basename, dirname, resolve } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { StorageError } from "../../base/errors/balsa-error.ts";
 import { isError } from "../../base/errors/caught.ts";
@@ -140,4 +143,22 @@ async function orStorageError<Result>(what: string, call: () => Promise<Result>)
   } catch (cause) {
     throw new StorageError(`${what}: ${errorCode(cause)}`, { cause });
   }
+}
+
+// Data directories, backups and exports hold all data in plain text, so access by other local users gets a warning.
+
+/** Null if only the owner has access, and for pipes and devices. Windows has no such modes. */
+export function openModeWarning(name: string, stats: Stats): string | null {
+  const mode = stats.mode & 0o777;
+  if ((mode & 0o077) === 0 || process.platform === "win32" || !(stats.isFile() || stats.isDirectory())) return null;
+  return `other users can access ${name} (mode ${mode.toString(8)}): restrict it with chmod ${stats.isFile() ? 600 : 700}`;
+}
+
+/**
+ * Copies a file or directory, and follows links. Skips `lost+found`: a part may be a volume of its own, and only root can
+ * read that directory. Once `signal` is aborted, it skips all remaining files.
+ */
+export async function copyPart(from: string, to: string, signal?: AbortSignal): Promise<void> {
+  const filter = (path: string): boolean => signal?.aborted !== true && basename(path) !== "lost+found";
+  await cp(from, to, { recursive: true, dereference: true, mode: constants.COPYFILE_FICLONE, filter });
 }

@@ -12,8 +12,8 @@ import type { Level } from "level";
 import { StorageError } from "../../base/errors/balsa-error.ts";
 import type { RowChange, RowChanges } from "../../kv/rows/row.ts";
 import { LatchedLevel } from "../disk/latched-level.ts";
-import { stateDatabaseOptions } from "./database-options.ts";
 import type { SpacedRows } from "./dropped-space.ts";
+import { stateDatabaseOptions } from "./generation.ts";
 import { readScattered, type ScannedRows, type ScatteredScan } from "./scattered-rows.ts";
 import { type Row, type RowRange, type StateSnapshot, type StateStorage, snapshotStepBytes } from "./state-storage.ts";
 

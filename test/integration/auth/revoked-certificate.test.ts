@@ -8,7 +8,7 @@ import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { type BalsaNode, type StartOptions, startNode } from "../../../src/cluster/index.ts";
 import { exchangeJson, type Method } from "../../../src/cluster/join/http-exchange.ts";
-import { revocationLevel } from "../../../src/raft/members/revocation.ts";
+import { revocationLevel } from "../../../src/raft/members/configuration.ts";
 import { makeAuthority, makeNodeCertificate } from "../../support/certificates.ts";
 import { failureOf, until, untilTrue } from "../../support/until.ts";
 

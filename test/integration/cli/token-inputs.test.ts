@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { freePorts } from "../../../scripts/stage/ports.ts";
+import { prefixWarning } from "../../../src/cli/command/admin/token-command.ts";
 import { openClient } from "../../../src/cli/command/io/open-client.ts";
-import { prefixWarning } from "../../../src/cli/command/io/prefix-warning.ts";
 import { answerJson, type FakeNode, problem, startFakeNode } from "../../support/client/fake-node.ts";
 import { runCli } from "../../support/cluster/run-cli.ts";
 

@@ -9,9 +9,9 @@ import { afterEach, beforeEach, describe, it } from "mocha";
 import { Random } from "../../../scripts/stage/random.ts";
 import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
 import { StoreClient } from "../../../src/client/store-client.ts";
-import { Ending } from "../../../src/client/transport/cancellation.ts";
 import { NodeTransport } from "../../../src/client/transport/node-transport.ts";
 import {
+  Ending,
   type Transport,
   type TransportAnswer,
   TransportError,

@@ -15,7 +15,7 @@ import { WitnessFile } from "../../../src/storage/directory/witness-file.ts";
 import { inspectSnapshot } from "../../../src/storage/snapshot/job.ts";
 import { inlineJobs } from "../../../src/storage/snapshot/jobs.ts";
 import { writeSnapshot } from "../../../src/storage/snapshot/write-snapshot.ts";
-import { stateDatabaseOptions } from "../../../src/storage/state/database-options.ts";
+import { stateDatabaseOptions } from "../../../src/storage/state/generation.ts";
 import { MemoryStateStorage } from "../../../src/storage/state/memory-state-storage.ts";
 import { inspectTable } from "../../../src/storage/state/verify/table-file.ts";
 import { snapshotAt } from "../../unit/storage/log/fixtures.ts";

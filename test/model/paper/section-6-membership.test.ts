@@ -5,7 +5,7 @@
 
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { bootstrap } from "../../../src/raft/members/bootstrap.ts";
+import { bootstrap } from "../../../src/raft/start.ts";
 import { emptyConfiguration } from "../../../src/raft/types.ts";
 import { CoreCluster } from "../../support/core-cluster.ts";
 import { configurationOf, memberOf, noneCommitted } from "../../support/core-node.ts";

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import type { Recorded } from "../../../scripts/history/json-lines.ts";
-import { resumptionsOf } from "../../../scripts/prove/faults/resumption.ts";
+import { resumptionsOf } from "../../../scripts/prove/faults/faults.ts";
 
 const cut = { name: "cut", leavesMajority: true, beganAt: 1_000, endedAt: 2_000 };
 const killed = { name: "killed", leavesMajority: false, beganAt: 2_400, endedAt: 6_700 };

@@ -17,7 +17,7 @@ import { Edge } from "../../../src/actors/runtime/channel.ts";
 import { monotonicMs } from "../../../src/actors/runtime/clock.ts";
 import type { ActorContext, LogFields, RunningActor } from "../../../src/actors/runtime/context.ts";
 import { Board, createBoardMemory } from "../../../src/actors/runtime/shared-counters.ts";
-import { changedSettings } from "../../../src/actors/store/settings.ts";
+import { changedSettings } from "../../../src/actors/store/state.ts";
 import type { Command } from "../../../src/kv/command.ts";
 import { resultToWire } from "../../../src/kv/result.ts";
 import type { ChangedSetting, SettingChange } from "../../../src/kv/setting.ts";

@@ -7,7 +7,7 @@ import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
 import { readSettings } from "../../../src/cli/command/args/config-file.ts";
 import { UsageError } from "../../../src/cli/command/args/resolve.ts";
 import { clientSettings } from "../../../src/cli/command/args/settings.ts";
-import { transactionText } from "../../../src/cli/command/data/transaction-text.ts";
+import { transactionText } from "../../../src/cli/command/data/data-command.ts";
 
 const json = '{\n  "endpoints": ["http://127.0.0.1:1"],\n  "data": "é"\n}\n';
 

@@ -7,7 +7,7 @@ import { PassThrough } from "node:stream";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { JsonLog } from "../../../src/cluster/launch/launcher-log.ts";
-import { onOutputLine } from "../../../src/cluster/launch/output-lines.ts";
+import { onOutputLine } from "../../../src/cluster/launch/node-process.ts";
 
 describe("the launcher's log as JSON", () => {
   it("makes an object of each line of text, and leaves a node's own JSON as it is", () => {

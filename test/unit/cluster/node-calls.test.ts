@@ -5,10 +5,10 @@ import { type AddressInfo, createServer as createTcpServer, type Server } from "
 import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
 import { StartError } from "../../../src/base/errors/balsa-error.ts";
-import { onFirstByte } from "../../../src/base/tls/first-byte.ts";
 import type { PortTls, TlsMode } from "../../../src/base/tls/mode.ts";
 import { NodeCallers } from "../../../src/base/tls/node-callers.ts";
-import { NodeCalls, TlsCallError } from "../../../src/cluster/join/node-calls.ts";
+import { onFirstByte } from "../../../src/base/tls/secure-server.ts";
+import { NodeCalls, pollPauseMs, TlsCallError } from "../../../src/cluster/join/node-calls.ts";
 import { findCluster } from "../../../src/cluster/join/other-cluster.ts";
 import {
   type MadeCertificate,
@@ -144,5 +144,11 @@ describe("a node's calls to nodes", () => {
     gone.close();
     await once(gone, "close");
     expect(await findCluster(plainCalls, [`http://${address}`], null)).to.equal(null);
+  });
+});
+
+describe("the pause between two questions whether a node is ready", () => {
+  it("is short for a node that starts, and never long", () => {
+    expect([0, 50, 500, 60_000].map(pollPauseMs)).to.deep.equal([10, 10, 50, 200]);
   });
 });

@@ -13,8 +13,8 @@ import {
   type BatchOptions,
   type MachineEntry,
   type OwnResult,
+  type StateMark,
 } from "../../../src/kv/machine/machine.ts";
-import type { StateMark } from "../../../src/kv/machine/mark.ts";
 import type { Trim } from "../../../src/kv/machine/trim.ts";
 import { type Chunk, decodeChunk } from "../../../src/kv/rows/history.ts";
 import { compareBytes, keyName, keyOfCurrent, rowPrefixes } from "../../../src/kv/rows/keys.ts";

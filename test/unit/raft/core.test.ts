@@ -1,8 +1,7 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { RaftAssertionError } from "../../../src/raft/assert.ts";
-import { collect } from "../../../src/raft/collect.ts";
-import { checkInvariants } from "../../../src/raft/invariants.ts";
+import { checkInvariants, collect } from "../../../src/raft/collect.ts";
 import { progressOf, statusOf } from "../../../src/raft/status.ts";
 import { CoreCluster } from "../../support/core-cluster.ts";
 import { compactsAll, firstLevelOf, memberOf } from "../../support/core-node.ts";

@@ -4,8 +4,7 @@
  */
 
 import type { ErrorCode } from "../../../base/errors/codes.ts";
-import { isVoter, levelOf } from "../../../raft/members/configuration.ts";
-import { isRevoked, revocationLevel } from "../../../raft/members/revocation.ts";
+import { isRevoked, isVoter, levelOf, revocationLevel } from "../../../raft/members/configuration.ts";
 import type { Configuration, ConfigurationStep, Member } from "../../../raft/types.ts";
 import type { LeadershipChanged, MemberProgress } from "../../protocol/ingress-raft.ts";
 import type { JoiningMember, MemberChange } from "../request.ts";

@@ -3,7 +3,8 @@
  * What an operator is told of alarms: one line when one is raised, one when it ends.
  */
 
-import type { StateMismatch } from "../../protocol/ingress-raft.ts";
+import type { MemberHealth, SpaceChanged, StateMismatch } from "../../protocol/ingress-raft.ts";
+import { voterAlarms } from "../../protocol/status.ts";
 import type { Supervisor } from "../../runtime/context.ts";
 
 export class AlarmNews {
@@ -34,5 +35,57 @@ export class AlarmNews {
         member,
       });
     }
+  }
+}
+
+/** Logs one line when a voter's alarm is raised, and one when it is cleared. */
+export class VoterAlarmLog {
+  readonly #log: Supervisor["log"];
+  #members: readonly MemberHealth[] = [];
+
+  constructor(log: Supervisor["log"]) {
+    this.#log = log;
+  }
+
+  /** Called once a turn, with the same array while nothing has changed. It is empty unless this node is the leader. */
+  onHealth(members: readonly MemberHealth[]): void {
+    if (members === this.#members) return;
+    const [before, after] = [voterAlarms(this.#members), voterAlarms(members)];
+    this.#members = members;
+    for (const { kind, nodes, detail } of after) {
+      const [member] = nodes;
+      const isNew = !before.some((alarm) => alarm.kind === kind && alarm.nodes[0] === member);
+      if (isNew) this.#log("warn", detail, { alarm: kind, member });
+    }
+    // A former leader does not know whether the fault has ended.
+    if (members.length === 0) return;
+    for (const { kind, nodes } of before) {
+      const [member] = nodes;
+      const isCleared = !after.some((alarm) => alarm.nodes[0] === member);
+      if (isCleared) this.#log("info", `the alarm ${kind} of ${member} is cleared`, { alarm: kind, member });
+    }
+  }
+}
+
+/** Logs one line at the leader when the cluster starts or stops rejecting new data. */
+export class SpaceNews {
+  readonly #say: Supervisor["log"];
+  #isRefusing = false;
+
+  constructor(say: Supervisor["log"]) {
+    this.#say = say;
+  }
+
+  /** Called once a turn. */
+  onSpace({ refusing, short }: SpaceChanged, leads: boolean): void {
+    if (refusing === this.#isRefusing) return;
+    this.#isRefusing = refusing;
+    if (!leads) return;
+    if (!refusing) return this.#say("info", "new data is taken again: the disks have room");
+    const members = short.map(({ id }) => id).join(", ");
+    const message =
+      `new data is refused with 507, because disks are nearly full: ${members}. ` +
+      "Free space there, or delete keys and compact";
+    this.#say("warn", message, { members });
   }
 }

@@ -3,7 +3,7 @@
  * Where this node's raft stands, for everybody to see.
  */
 
-import { roleNumbers } from "../../protocol/role-number.ts";
+import { roleNumbers } from "../../protocol/status.ts";
 import type { Board } from "../../runtime/shared-counters.ts";
 import type { RaftActorState } from "../state.ts";
 
@@ -35,4 +35,34 @@ export function showOnBoard(
   board.set("storageFull", space.shown.refusing ? 1 : 0);
   // Last: by it others know that the cells above say something.
   board.set("raftStarted", 1);
+}
+
+/** Records the gaps between heartbeats, sent and received. They show whether heartbeats ever wait. */
+export class HeartbeatGauge {
+  readonly #board: Board;
+  #sentAtMs: number | null = null;
+  #heardAtMs: number | null = null;
+
+  constructor(board: Board) {
+    this.#board = board;
+  }
+
+  onSent(nowMs: number): void {
+    if (this.#sentAtMs !== null) {
+      this.#board.record("heartbeatGap", (nowMs - this.#sentAtMs) * 1000);
+    }
+    this.#sentAtMs = nowMs;
+  }
+
+  onHeard(nowMs: number): void {
+    if (this.#heardAtMs !== null) {
+      this.#board.record("heartbeatHeardGap", (nowMs - this.#heardAtMs) * 1000);
+    }
+    this.#heardAtMs = nowMs;
+  }
+
+  /** The next round that goes out is the first of a new leadership. */
+  onNotLeading(): void {
+    this.#sentAtMs = null;
+  }
 }

@@ -11,7 +11,7 @@ import type { Configuration, Entry, SnapshotMetadata } from "../../../raft/types
 import { onAppliedTo, onReadGivenUp, onReadGranted } from "../freshness.ts";
 import type { RaftActorEffects } from "../input.ts";
 import { ownProposalId, ownReadIdsFrom, type RaftActorState, startedCore } from "../state.ts";
-import { checkOwnLevel } from "./own-level.ts";
+import { checkOwnLevel } from "./start-core.ts";
 
 export function applyEffects(state: RaftActorState, core: Effects, effects: RaftActorEffects): void {
   toLog(state, core, effects);

@@ -8,7 +8,7 @@
  * that every node executes differently would stop them all.
  */
 
-import type { StateMark } from "../../../kv/machine/mark.ts";
+import type { StateMark } from "../../../kv/machine/machine.ts";
 import type { RaftState } from "../../../raft/state.ts";
 import { statusOf } from "../../../raft/status.ts";
 import type { NodeId } from "../../../raft/types.ts";

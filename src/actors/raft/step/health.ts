@@ -13,10 +13,9 @@ import { type ProgressView, progressOf } from "../../../raft/status.ts";
 import type { LogIndex, NodeId } from "../../../raft/types.ts";
 import type { MemberHealth } from "../../protocol/ingress-raft.ts";
 import { type ApplyReport, applyReportLevel } from "../../transport/wire/service-message.ts";
-import type { MemberRecord } from "../health-state.ts";
 import type { RaftActorEffects } from "../input.ts";
 import { advanceLag, createLag, type Gap } from "../report/member-lag.ts";
-import type { RaftActorState } from "../state.ts";
+import type { MemberRecord, RaftActorState } from "../state.ts";
 
 /** How often a follower reports, and how often the leader publishes figures that have changed. */
 const intervalMs = 1_000;

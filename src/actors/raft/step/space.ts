@@ -7,12 +7,11 @@
  * messages that may be lost: it is repeated, and what is not repeated is forgotten.
  */
 
-import type { Room, ShortOfSpace } from "../../../raft/log/room.ts";
 import { quorumReached } from "../../../raft/members/quorum.ts";
 import type { RaftState } from "../../../raft/state.ts";
 import { statusOf } from "../../../raft/status.ts";
 import { step } from "../../../raft/step.ts";
-import type { NodeId } from "../../../raft/types.ts";
+import type { NodeId, Room, ShortOfSpace } from "../../../raft/types.ts";
 import type { SpaceChanged } from "../../protocol/ingress-raft.ts";
 import type { SpaceNotice } from "../../transport/wire/space-notice.ts";
 import type { RaftActorEffects } from "../input.ts";

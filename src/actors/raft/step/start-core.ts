@@ -3,12 +3,13 @@
  * The moment at which log and store have both opened and this node knows where it is reached: the core begins.
  */
 
-import { bootstrap } from "../../../raft/members/bootstrap.ts";
-import { createRaft } from "../../../raft/start.ts";
+import { StartError } from "../../../base/errors/balsa-error.ts";
+import { levelOf } from "../../../raft/members/configuration.ts";
+import { bootstrap, createRaft } from "../../../raft/start.ts";
+import type { Configuration } from "../../../raft/types.ts";
 import { bootFrom, isPristine } from "../boot.ts";
 import type { RaftActorEffects } from "../input.ts";
 import type { RaftActorState } from "../state.ts";
-import { checkOwnLevel } from "./own-level.ts";
 
 /** Makes the core once both have said what they hold, after a snapshot that is still to be installed. */
 export function bootWhenOpened(state: RaftActorState, effects: RaftActorEffects): void {
@@ -32,4 +33,14 @@ export function bootWhenOpened(state: RaftActorState, effects: RaftActorEffects)
     incarnation: config.identity.incarnation,
     standing: "voter",
   });
+}
+
+/** Throws `StartError` for a configuration of this node's log or state under which newer formats are written. */
+export function checkOwnLevel(configuration: Configuration, levelMax: number): void {
+  const level = levelOf(configuration);
+  if (level <= levelMax) return;
+  throw new StartError(
+    `this node's data has formats of level ${level}, and this release reads them up to level ${levelMax}: ` +
+      "start the node with the later release that it had",
+  );
 }

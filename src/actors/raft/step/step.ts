@@ -7,7 +7,9 @@
 import { unreachable } from "../../../base/errors/assert.ts";
 import { collect } from "../../../raft/collect.ts";
 import { speaksFor } from "../../../raft/members/incarnation.ts";
+import { bestSuccessor } from "../../../raft/replication/commit.ts";
 import { hasDeferred } from "../../../raft/replication/thrift.ts";
+import type { RaftState } from "../../../raft/state.ts";
 import { step } from "../../../raft/step.ts";
 import { type FromPeer, noEffects, type RaftActorEffects, type RaftActorInput, type Seen } from "../input.ts";
 import { isBarred, onBarredMessage } from "../revoked-peers.ts";
@@ -17,7 +19,6 @@ import { onIngress } from "./from-ingress.ts";
 import { onAllowanceSeen, onLog } from "./from-log.ts";
 import { onService } from "./from-peer.ts";
 import { onAppliedSeen, onStore } from "./from-store.ts";
-import { handOver } from "./hand-over.ts";
 import { reportToLeader } from "./health.ts";
 import { noteLeader } from "./known-incarnation.ts";
 import { confirmFreshness, onTick } from "./on-tick.ts";
@@ -147,4 +148,10 @@ function onSnapshotSent(
   if (state.core === null || state.transfers.get(to) !== transfer) return;
   state.transfers.delete(to);
   step(state.core, { kind: "snapshotSent", to, delivered });
+}
+
+/** A leader that is about to stop hands leadership to the best successor (dissertation §3.10). */
+export function handOver(core: RaftState): void {
+  const successor = core.role === "leader" ? bestSuccessor(core) : null;
+  if (successor !== null) step(core, { kind: "transferLeadership", transferee: successor.id });
 }

@@ -7,8 +7,7 @@
  */
 
 import { CodecError } from "../../../base/cbor/codec-error.ts";
-import type { ShortOfSpace } from "../../../raft/log/room.ts";
-import type { NodeId } from "../../../raft/types.ts";
+import type { NodeId, ShortOfSpace } from "../../../raft/types.ts";
 
 export interface SpaceNotice {
   readonly kind: "spaceNotice";

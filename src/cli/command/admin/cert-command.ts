@@ -8,10 +8,10 @@ import { isNodeId } from "../../../base/address/node-id.ts";
 import { isError } from "../../../base/errors/caught.ts";
 import { createAuthority, issueClient, issueNode, type KeyPair } from "../../../base/tls/authority.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
-import { shellWord } from "../args/shell-word.ts";
 import { printFields } from "../backup/backup-print.ts";
 import { confirm, terminalOf } from "../io/confirm.ts";
 import { outputOf, tell, textFlag } from "../io/open-client.ts";
+import { shellWord } from "../io/print.ts";
 import { existing, filesOf, hostsIn, type PairFiles, readAuthority, writePair } from "./cert-files.ts";
 
 export type CertCommandName = "init" | "node" | "client";

@@ -3,11 +3,11 @@
  * `balsa token create|list|revoke`.
  */
 
+import { quoted } from "../../../base/errors/secret.ts";
 import type { TokenInfo, TokenRights } from "../../../client/api/tokens.ts";
 import { readLocalDoor } from "../../../cluster/host/local-access.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
 import { outputOf, tell, withClient } from "../io/open-client.ts";
-import { prefixWarning } from "../io/prefix-warning.ts";
 import { printDone, printRows } from "../io/print.ts";
 
 export type TokenCommandName = "create" | "list" | "revoke";
@@ -69,4 +69,20 @@ function cellsOf({ name, read, write, observe, admin, expiresAt }: TokenInfo): R
     admin: String(admin),
     expiresAt: expiresAt ?? "-",
   };
+}
+
+// A prefix that looks like a pattern or a list gets a warning. It is valid, so the token is still created.
+
+const charsMax = 100;
+
+/** Undefined for an ordinary prefix. */
+export function prefixWarning(flag: "--read" | "--write", prefix: string): string | undefined {
+  const literal = `${flag} ${quoted(prefix, charsMax)} is taken literally`;
+  const patternAt = prefix.search(/\.?\*|\?|\{.*,.*\}/);
+  if (patternAt >= 0) {
+    const start = prefix.slice(0, patternAt);
+    const keys = start === "" ? "every key" : "every key that starts with it";
+    return `${literal}, not as a pattern; ${flag} ${quoted(start, charsMax)} covers ${keys}`;
+  }
+  return prefix.includes(",") ? `${literal}, as one prefix and not as a list; repeat ${flag} for each` : undefined;
 }

@@ -7,8 +7,7 @@
  */
 
 import { messageOf } from "../../../base/errors/caught.ts";
-import { parseJsonText } from "../../../base/json/parse.ts";
-import { positionOf } from "../../../base/json/place.ts";
+import { parseJsonText, positionOf } from "../../../base/json/parse.ts";
 import { inspectNames } from "../../../base/json/repeated-name.ts";
 import { decodeJsonText } from "../../../base/json/text.ts";
 import { readSmallFile } from "./file-name.ts";

@@ -3,11 +3,12 @@
  * Every setting of the command line: its name, type, default and help, each said once.
  */
 
-import { backupDefaults } from "../../../cluster/options/backup-plan.ts";
+import { nearest } from "../../../base/errors/nearest.ts";
+import { tlsModes } from "../../../base/tls/mode.ts";
 import { defaults } from "../../../cluster/options/defaults.ts";
+import { backupDefaults } from "../../../cluster/options/options.ts";
 import { tokenModes } from "../../../cluster/options/token-mode.ts";
-import type { Setting } from "./setting.ts";
-import { tlsSettings } from "./tls-settings.ts";
+import { type Setting, variableOf } from "./setting.ts";
 
 const logLevel: Setting = {
   name: "log-level",
@@ -32,6 +33,32 @@ const leaseReads: Setting = {
   type: "boolean",
   help: "answer level=lease from the leader's clock; set it on all nodes of a cluster or on none",
 };
+
+export const tlsSettings: readonly Setting[] = [
+  ...settingsOf("tls", "clients", "authorities of certificates that clients may show; none has to"),
+  ...settingsOf("peer-tls", "other nodes", "authorities of the certificates of the nodes"),
+];
+
+function settingsOf(port: string, whom: string, authorities: string): readonly Setting[] {
+  return [
+    {
+      name: port,
+      type: "string",
+      placeholder: "mode",
+      choices: tlsModes,
+      defaultText: `required with --${port}-cert, else off`,
+      help: `TLS for ${whom}, or both TLS and plain connections on one port`,
+    },
+    {
+      name: `${port}-cert`,
+      type: "path",
+      placeholder: "file",
+      help: `this node's certificate for ${whom}, as PEM; read again when it is replaced`,
+    },
+    { name: `${port}-key`, type: "path", placeholder: "file", help: `the private key of --${port}-cert` },
+    { name: `${port}-ca`, type: "path", placeholder: "file", help: authorities },
+  ];
+}
 
 export const serveSettings: readonly Setting[] = [
   { name: "id", type: "string", placeholder: "id", help: "this node's name" },
@@ -290,3 +317,23 @@ export const clientSettings: readonly Setting[] = [
 
 /** One file may hold settings of several commands, and each command takes its own. */
 export const everySetting: readonly Setting[] = [...serveSettings, ...clusterSettings, ...clientSettings];
+
+/** Holds the token itself. No flag does: every user of a machine sees what its programs were started with. */
+export const tokenVariable = "BALSA_TOKEN";
+
+export const knownVariables: readonly string[] = ["BALSA_CONFIG", tokenVariable, ...everySetting.map(variableOf)];
+
+/**
+ * A sentence for each. Only names that are near to a real one: Kubernetes gives every container variables such as
+ * BALSA_SERVICE_HOST when a service is called balsa.
+ */
+export function misspeltVariables(names: readonly string[]): readonly string[] {
+  return names.flatMap((name) => {
+    if (!name.startsWith("BALSA_") || knownVariables.includes(name)) return [];
+    const meant = nearest(
+      name.slice("BALSA_".length),
+      knownVariables.map((each) => each.slice("BALSA_".length)),
+    );
+    return meant === undefined ? [] : [`the variable ${name} means nothing; did you mean BALSA_${meant}?`];
+  });
+}

@@ -6,8 +6,7 @@
 import { messageOf } from "../../../base/errors/caught.ts";
 import { tlsModes } from "../../../base/tls/mode.ts";
 import { type PemSource, pathOf } from "../../../base/tls/source.ts";
-import type { NodeOptions } from "../../../cluster/options/options.ts";
-import type { TlsOptions } from "../../../cluster/options/tls-options.ts";
+import type { NodeOptions, TlsOptions } from "../../../cluster/options/options.ts";
 import { isStream, readSmallFile } from "./file-name.ts";
 import { type Settings, UsageError } from "./resolve.ts";
 

@@ -10,7 +10,7 @@ import { isError } from "../../../base/errors/caught.ts";
 import type { BackupTarget } from "../../../cluster/backup/save-backup.ts";
 import { withProgress } from "../../../cluster/launch/progress.ts";
 import { BackupFormatError, readBackup, type WholeBackup } from "../../../storage/backup/backup-file.ts";
-import { openModeWarning } from "../../../storage/backup/open-mode.ts";
+import { openModeWarning } from "../../../storage/disk/files.ts";
 import { readSettings } from "../args/config-file.ts";
 import { isStream } from "../args/file-name.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";

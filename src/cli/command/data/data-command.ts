@@ -4,6 +4,8 @@
  */
 
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
+import { parseJsonText } from "../../../base/json/parse.ts";
+import { decodeJsonText } from "../../../base/json/text.ts";
 import type { Condition } from "../../../client/api/put.ts";
 import type { BalsaClient } from "../../../client/balsa-client.ts";
 import type { KeyRange, ReadOptions } from "../../../client/call/range.ts";
@@ -14,10 +16,12 @@ import { deletesEverything, mayDelete, mayGoOn } from "../io/confirm.ts";
 import {
   advise,
   complain,
+  keyOf,
   levelOf,
   numberFlag,
   outputOf,
   type Progress,
+  rangeOf,
   readStdin,
   tell,
   textFlag,
@@ -25,8 +29,6 @@ import {
 } from "../io/open-client.ts";
 import { printDeleted, printDone, printPut, printStatus, printValue } from "../io/print.ts";
 import { ItemPrinter, printTransaction } from "../io/print-items.ts";
-import { keyOf, rangeOf } from "../io/range-flags.ts";
-import { transactionText } from "./transaction-text.ts";
 
 export type DataCommandName = "get" | "put" | "del" | "keys" | "txn" | "compact" | "status";
 
@@ -173,4 +175,23 @@ function conditionOf(flags: Flags): Condition | undefined {
   if (flags["ifPresent"] === true) return "present";
   const modRevision = numberFlag(flags, "ifRevision");
   return modRevision === undefined ? undefined : { modRevision };
+}
+
+/**
+ * Throws a UsageError for bytes that are no text, and BAD_REQUEST for a text that is no JSON: what a node would say, but
+ * no node is asked.
+ */
+export function transactionText(given: string | Uint8Array): string {
+  const text = typeof given === "string" ? given : textOf(given);
+  const parsed = parseJsonText(text);
+  if (parsed.kind === "fault") throw new BalsaError("BAD_REQUEST", `the transaction is not JSON: ${parsed.why}`);
+  return text;
+}
+
+function textOf(bytes: Uint8Array): string {
+  const decoded = decodeJsonText(bytes);
+  if (decoded.kind === "text") return decoded.text;
+  throw new UsageError(
+    `the transaction on stdin is not UTF-8: ${decoded.why}; other bytes go into JSON as base64, under keyBase64 and so on`,
+  );
 }

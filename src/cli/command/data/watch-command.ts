@@ -9,9 +9,8 @@ import type { Change } from "../../../client/api/change.ts";
 import { base64Of } from "../../../client/support/base64.ts";
 import { textOf } from "../../../client/support/bytes.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
-import { clientVariables, outputOf, textFlag, withLastingClient } from "../io/open-client.ts";
+import { clientVariables, keyOf, outputOf, rangeOf, textFlag, withLastingClient } from "../io/open-client.ts";
 import { ChangePrinter, changeJson } from "../io/print-items.ts";
-import { keyOf, rangeOf } from "../io/range-flags.ts";
 import { reportSilence } from "../io/silence.ts";
 import { Foreground } from "./foreground.ts";
 

@@ -3,9 +3,7 @@
  * The JSON formats that `balsa import` reads whole: etcd's, Consul's, indented exports, and an object of names and values.
  */
 
-import { findFault } from "../../../base/json/fault.ts";
-import { parseJsonText } from "../../../base/json/parse.ts";
-import { placeOf } from "../../../base/json/place.ts";
+import { findFault, parseJsonText, placeOf } from "../../../base/json/parse.ts";
 import { inspectNames } from "../../../base/json/repeated-name.ts";
 import { documentsIn, quoteNumbers } from "../../../base/json/scan.ts";
 import { bytesOf } from "../../../client/support/bytes.ts";

@@ -8,20 +8,18 @@ import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { TokenFile } from "../../../base/tls/token-file.ts";
 import { BalsaClient } from "../../../client/balsa-client.ts";
 import { timeoutMsMax } from "../../../client/call/caller.ts";
-import type { ReadLevel } from "../../../client/call/range.ts";
+import type { KeyRange, ReadLevel } from "../../../client/call/range.ts";
 import { withoutCall } from "../../../client/support/refusal.ts";
 import { NodeTransport } from "../../../client/transport/node-transport.ts";
 import type { Transport } from "../../../client/transport/transport.ts";
-import type { LocalDoor } from "../../../cluster/host/local-access.ts";
-import { makeOwnClient } from "../../../cluster/host/own-client.ts";
+import { type LocalDoor, makeOwnClient } from "../../../cluster/host/local-access.ts";
 import { withProgress } from "../../../cluster/launch/progress.ts";
 import { onStopSignal } from "../../../cluster/launch/stop-signal.ts";
 import { readSettings } from "../args/config-file.ts";
 import { isStream } from "../args/file-name.ts";
 import { type Flags, flagAttribute, UsageError } from "../args/resolve.ts";
 import { variableOf } from "../args/setting.ts";
-import { clientSettings } from "../args/settings.ts";
-import { tokenVariable } from "../args/variables.ts";
+import { clientSettings, tokenVariable } from "../args/settings.ts";
 import { adviceOn } from "./advice.ts";
 import { tlsOf, tokenOf } from "./client-access.ts";
 import type { OutputFormat } from "./print.ts";
@@ -167,4 +165,21 @@ export async function readStdin(what: string, progress: Progress): Promise<Uint8
 export function levelOf(flags: Flags): ReadLevel {
   const given = textFlag(flags, "level");
   return given === "lease" || given === "stale" ? given : "linearizable";
+}
+
+export function keyOf(args: readonly string[]): string {
+  const key = args[0];
+  if (key === undefined || key === "") throw new UsageError("a key is at least one byte long");
+  return key;
+}
+
+/** What is named by an argument, or else by `--start` and `--end`; undefined when neither is there. */
+export function rangeOf<R>(named: R | undefined, flags: Flags): R | KeyRange | undefined {
+  const [start, end] = [textFlag(flags, "start"), textFlag(flags, "end")];
+  if (named === undefined) {
+    if (start !== undefined) return { start, end };
+    return end === undefined ? undefined : { end };
+  }
+  if (start === undefined && end === undefined) return named;
+  throw new UsageError("--start and --end cannot be used with a key or a prefix");
 }

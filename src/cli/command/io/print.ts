@@ -143,3 +143,10 @@ export function printJson(value: unknown): void {
 export function print(line: string): void {
   process.stdout.write(`${line}\n`);
 }
+
+// Quoting for commands that are printed to be pasted into a shell.
+
+/** As it is where every shell takes it for one word, else in quotes. */
+export function shellWord(text: string): string {
+  return /^[\w%+,./:=@-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+}

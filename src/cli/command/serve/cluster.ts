@@ -12,10 +12,9 @@ import { JsonLog, type LauncherLog, PrefixedLog } from "../../../cluster/launch/
 import { configPathOf, readSettings } from "../args/config-file.ts";
 import { isStream, readSmallFile } from "../args/file-name.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
-import { clusterSettings } from "../args/settings.ts";
-import { shellWord } from "../args/shell-word.ts";
+import { clusterSettings, tlsSettings } from "../args/settings.ts";
 import { tlsOptionsOf } from "../args/tls-flags.ts";
-import { tlsSettings } from "../args/tls-settings.ts";
+import { shellWord } from "../io/print.ts";
 
 const nodesMax = 9;
 

@@ -4,17 +4,14 @@
  */
 
 import { readdirSync } from "node:fs";
-import { parseAddress } from "../../../base/address/address.ts";
-import { isLoopback } from "../../../base/address/loopback.ts";
+import { isLoopback, isUnspecified, parseAddress } from "../../../base/address/address.ts";
 import { isNodeId } from "../../../base/address/node-id.ts";
-import { isUnspecified } from "../../../base/address/unspecified.ts";
-import { originUrl } from "../../../base/cache/origin-url.ts";
+import { originUrl } from "../../../base/cache/group-rules.ts";
 import { isError } from "../../../base/errors/caught.ts";
 import { baseOf, hasCredentials } from "../../../client/transport/endpoints.ts";
 import { isClosedTo } from "../../../cluster/options/addresses.ts";
-import { backupEveryMsMin } from "../../../cluster/options/backup-plan.ts";
 import { nodeLimits } from "../../../cluster/options/defaults.ts";
-import type { Begin, LogLine, NodeOptions } from "../../../cluster/options/options.ts";
+import { type Begin, backupEveryMsMin, type LogLine, type NodeOptions } from "../../../cluster/options/options.ts";
 import { tokenModes } from "../../../cluster/options/token-mode.ts";
 import { type Settings, UsageError } from "../args/resolve.ts";
 import type { Setting } from "../args/setting.ts";

@@ -10,9 +10,8 @@ import { parseAddress } from "../../../base/address/address.ts";
 import { StartError } from "../../../base/errors/balsa-error.ts";
 import { isError, messageOf } from "../../../base/errors/caught.ts";
 import { isForWantOfSpace, spaceIn } from "../../../cluster/heal/full-disk.ts";
-import { refusalIn } from "../../../cluster/host/end-cause.ts";
+import { isLoss, LostFounderError, refusalIn } from "../../../cluster/host/end-cause.ts";
 import { standingFields } from "../../../cluster/host/standing.ts";
-import { isLoss, LostFounderError } from "../../../cluster/join/loss.ts";
 import { withProgress } from "../../../cluster/launch/progress.ts";
 import { endIfHungUp, onStopSignal } from "../../../cluster/launch/stop-signal.ts";
 import type { BalsaNode, LogLine, NodeOptions } from "../../../cluster/options/options.ts";
@@ -44,7 +43,7 @@ export async function serve(flags: Flags): Promise<never> {
   module.catch(() => undefined);
   const say = sayingOf(options, nodeFields);
   // Loaded now: a disk that hangs later gives no code.
-  const ends = import("../../../cluster/host/end-process.ts");
+  const ends = import("../../../cluster/host/process.ts");
   const end: End = async (code, withinMs = threadsMsMax) => (await ends).endProcess(code, withinMs);
   const stop = onStopRequest(say, end);
   const ending = new AbortController();

@@ -4,8 +4,7 @@
  */
 
 import type { Outcome } from "../../../actors/ingress/request.ts";
-import { isGroupName } from "../../../base/cache/group-name.ts";
-import { isAllowedOrigin } from "../../../base/cache/origin-url.ts";
+import { isAllowedOrigin, isGroupName } from "../../../base/cache/group-rules.ts";
 import type { Operation } from "../../../kv/command.ts";
 import { groupObject, parseGroup } from "../../cache/group-settings.ts";
 import type { CacheGroups } from "../../cache/groups.ts";

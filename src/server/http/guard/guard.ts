@@ -9,7 +9,7 @@
 
 import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import { isIP } from "node:net";
-import { isLoopback } from "../../../base/address/loopback.ts";
+import { isLoopback } from "../../../base/address/address.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { type Credentials, dnsNamesOf } from "../../../base/tls/credentials.ts";
 import type { PortTls } from "../../../base/tls/mode.ts";

@@ -9,7 +9,7 @@
 
 import type { StorageError } from "../../../base/errors/balsa-error.ts";
 import { compactTerms } from "../../../raft/log/term-runs.ts";
-import { FileWindow } from "../file-window.ts";
+import { FileWindow } from "../log-files.ts";
 import { type ChainLink, checksumBytes } from "../record.ts";
 import { addRecord, emptyAfter, initialImage, type LogImage, truncateAfter } from "./log-image.ts";
 import {

@@ -6,8 +6,7 @@
 import { assert } from "../../../base/errors/assert.ts";
 import { StorageError } from "../../../base/errors/balsa-error.ts";
 import type { LogIndex } from "../../../raft/types.ts";
-import { FileWindow } from "../file-window.ts";
-import type { LogFiles } from "../log-files.ts";
+import { FileWindow, type LogFiles } from "../log-files.ts";
 import {
   type ChainPoint,
   chainHashOf,

@@ -6,7 +6,7 @@
  * Bytes and numbers only: ten thousand small objects that live for seconds would cost the garbage collector more than they save.
  */
 
-import { allocate } from "../../../kv/rows/arena.ts";
+import { allocate } from "../../../kv/rows/bytes.ts";
 
 /** Larger rows would push out too many others. */
 const rowBytesMax = 4_096;

@@ -14,7 +14,7 @@ export const plantedTokens: readonly PlantedBug[] = [
   },
   {
     name: "tokens that a snapshot lacks stay valid",
-    file: "actors/store/settings",
+    file: "actors/store/state",
     text: "whole: true",
     replacement: "whole: false",
   },

@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import type { RaftConfig } from "../../../../src/actors/protocol/config.ts";
 import type { ServiceMessage } from "../../../../src/actors/transport/wire/service-message.ts";
-import { revocationLevel } from "../../../../src/raft/members/revocation.ts";
+import { revocationLevel } from "../../../../src/raft/members/configuration.ts";
 import type { Message } from "../../../../src/raft/message.ts";
 import { configuration, SteppedRaft, snapshotAt } from "../../../support/actors/stepped-raft.ts";
 

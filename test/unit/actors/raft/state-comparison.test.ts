@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { beforeEach, describe, it } from "mocha";
 import type { IngressRequest } from "../../../../src/actors/ingress/request.ts";
-import { markPeriodMs } from "../../../../src/kv/machine/mark.ts";
+import { markPeriodMs } from "../../../../src/kv/machine/machine.ts";
 import { SteppedCluster, tickMs } from "../../../support/actors/stepped-cluster.ts";
 import type { SteppedNode } from "../../../support/actors/stepped-node.ts";
 

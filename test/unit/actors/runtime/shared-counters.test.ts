@@ -1,11 +1,12 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { bucketOf } from "../../../../src/actors/runtime/histogram.ts";
 import {
   Board,
   boardCells,
   boardHistograms,
+  bucketOf,
   createBoardMemory,
+  histogramBounds,
 } from "../../../../src/actors/runtime/shared-counters.ts";
 
 describe("the board", () => {
@@ -36,5 +37,25 @@ describe("the board", () => {
   it("refuses a name that it does not have", () => {
     const board = new Board(createBoardMemory());
     expect(() => board.get("nonsense" as "term")).to.throw(RangeError, "nonsense");
+  });
+});
+
+describe("the buckets of a distribution", () => {
+  it("have two ticks as an exact bound", () => {
+    expect(histogramBounds).to.include(200_000);
+  });
+
+  it("ascend without repetition", () => {
+    for (let at = 1; at < histogramBounds.length; at++) {
+      expect(histogramBounds[at]).to.be.greaterThan(histogramBounds[at - 1] ?? Number.POSITIVE_INFINITY);
+    }
+  });
+
+  it("take a bound itself into the bucket below it, and what is above all into the last", () => {
+    const at = histogramBounds.indexOf(200_000);
+    expect(bucketOf(200_000)).to.equal(at);
+    expect(bucketOf(200_001)).to.equal(at + 1);
+    expect(bucketOf(0)).to.equal(0);
+    expect(bucketOf(1e12)).to.equal(histogramBounds.length);
   });
 });

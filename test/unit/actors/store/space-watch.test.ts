@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
 import { Board, createBoardMemory } from "../../../../src/actors/runtime/shared-counters.ts";
 import { SpaceWatch } from "../../../../src/actors/store/space-watch.ts";
-import type { Room } from "../../../../src/raft/log/room.ts";
+import type { Room } from "../../../../src/raft/types.ts";
 
 const mebibyte = 1024 * 1024;
 const totalBytes = 1000 * mebibyte;

@@ -1,9 +1,14 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { formatAddress, parseAddress, parseDialledAddress } from "../../../../src/base/address/address.ts";
-import { isLoopback } from "../../../../src/base/address/loopback.ts";
+import {
+  formatAddress,
+  isLoopback,
+  isUnspecified,
+  parseAddress,
+  parseDialledAddress,
+  reachableHere,
+} from "../../../../src/base/address/address.ts";
 import { isIncarnation, isNodeId } from "../../../../src/base/address/node-id.ts";
-import { isUnspecified, reachableHere } from "../../../../src/base/address/unspecified.ts";
 
 describe("addresses", () => {
   it("are read as names, IPv4 and bracketed IPv6 with a port, and written the same way", () => {

@@ -1,8 +1,7 @@
 import { expect } from "chai";
 import fc from "fast-check";
 import { describe, it } from "mocha";
-import { findFault } from "../../../../src/base/json/fault.ts";
-import { parseJsonText } from "../../../../src/base/json/parse.ts";
+import { findFault, parseJsonText } from "../../../../src/base/json/parse.ts";
 
 const faults: readonly (readonly [what: string, text: string, why: RegExp])[] = [
   ["a trailing comma in an object", '{\n  "a": 1,\n}', /^line 2, column 9: a comma stands before the closing }/],

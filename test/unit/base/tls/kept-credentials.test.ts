@@ -5,7 +5,7 @@ import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import type { Credentials } from "../../../../src/base/tls/credentials.ts";
 import { KeptCredentials } from "../../../../src/base/tls/kept-credentials.ts";
-import { peerFaultOf } from "../../../../src/base/tls/peer-fault.ts";
+import { peerFaultOf } from "../../../../src/cluster/host/node-credentials.ts";
 import {
   type MadeCertificate,
   makeAuthority,

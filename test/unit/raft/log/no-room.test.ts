@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { beforeEach, describe, it } from "mocha";
-import type { Room } from "../../../../src/raft/log/room.ts";
+import type { Room } from "../../../../src/raft/types.ts";
 import { CoreCluster } from "../../../support/core-cluster.ts";
 
 describe("a follower without room", () => {

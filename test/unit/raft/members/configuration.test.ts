@@ -3,13 +3,21 @@ import { describe, it } from "mocha";
 import {
   changed,
   enterJoint,
+  isRevoked,
   leaveJoint,
   memberIds,
   refusalOf,
+  revocationLevel,
+  revokedMax,
   simple,
   tryChange,
 } from "../../../../src/raft/members/configuration.ts";
-import type { Configuration, ConfigurationStep } from "../../../../src/raft/types.ts";
+import {
+  type Configuration,
+  type ConfigurationStep,
+  emptyConfiguration,
+  type Member,
+} from "../../../../src/raft/types.ts";
 import { configurationOf, memberOf } from "../../../support/core-node.ts";
 
 const add = (nodeId: string): ConfigurationStep => ({ kind: "addVoter", nodeId, member: memberOf(nodeId) });
@@ -90,5 +98,41 @@ describe("configuration", () => {
     const updated = after(abc, { kind: "update", nodeId: "b", member });
     expect(updated).to.deep.equal({ ...abc, members: { ...abc.members, b: member } });
     expect(after(abc, learn("b")).members.b?.standing).to.equal("learner");
+  });
+});
+
+const member: Member = { httpAddr: "h:1", raftAddr: "h:2", incarnation: "", standing: "voter" };
+const start: Configuration = {
+  ...emptyConfiguration,
+  voters: ["a", "b"],
+  members: { a: member, b: member },
+  level: revocationLevel,
+};
+
+const revoke = (nodeId: string): ConfigurationStep => ({ kind: "remove", nodeId, revokes: true });
+
+function afterSteps(steps: readonly ConfigurationStep[]): Configuration {
+  return steps.reduce((configuration, step) => changed(configuration, { steps: [step], transition: "auto" }), start);
+}
+
+describe("the revoked ids of a configuration", () => {
+  it("hold an id from its removal until it is added again", () => {
+    expect(isRevoked(afterSteps([revoke("b"), learn("c"), { kind: "remove", nodeId: "c" }]), "b")).to.equal(true);
+    expect(afterSteps([revoke("b"), learn("b")])).not.to.have.property("revoked");
+  });
+
+  it("do not hold an id whose removal does not revoke", () => {
+    expect(afterSteps([{ kind: "remove", nodeId: "b" }])).not.to.have.property("revoked");
+  });
+
+  it("drop the oldest id beyond the limit", () => {
+    const ids = Array.from({ length: revokedMax + 1 }, (_, at) => `n${at}`);
+    expect(afterSteps(ids.flatMap((id) => [learn(id), revoke(id)])).revoked).to.deep.equal(ids.slice(1));
+  });
+
+  it("are not written before every member can read them", () => {
+    const change = { steps: [revoke("b")], transition: "auto" } as const;
+    expect(refusalOf({ ...start, level: revocationLevel - 1 }, change)).to.equal("invalidConfiguration");
+    expect(refusalOf(start, change)).to.equal(null);
   });
 });

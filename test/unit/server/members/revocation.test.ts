@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { judge, type Verdict } from "../../../../src/actors/ingress/members/verdict.ts";
 import type { MemberChange } from "../../../../src/actors/ingress/request.ts";
-import { revocationLevel } from "../../../../src/raft/members/revocation.ts";
+import { revocationLevel } from "../../../../src/raft/members/configuration.ts";
 import { type Configuration, emptyConfiguration } from "../../../../src/raft/types.ts";
 import { memberAt } from "../../../support/server/fake-node.ts";
 import { leadership } from "../../../support/server/stepper.ts";

@@ -10,12 +10,12 @@ import { ReadAhead } from "../../../../src/kv/rows/read-ahead.ts";
 import { inlineJobs, PoolJobs } from "../../../../src/storage/snapshot/jobs.ts";
 import { SnapshotDirectory } from "../../../../src/storage/snapshot/snapshot-directory.ts";
 import { writeSnapshot } from "../../../../src/storage/snapshot/write-snapshot.ts";
-import { stateDatabaseOptions } from "../../../../src/storage/state/database-options.ts";
 import {
   listGenerations,
   makeGeneration,
   readCurrentGeneration,
   removeOtherGenerations,
+  stateDatabaseOptions,
   writeCurrentGeneration,
 } from "../../../../src/storage/state/generation.ts";
 import type { StateStorage } from "../../../../src/storage/state/state-storage.ts";

@@ -4,7 +4,7 @@ import { expect } from "chai";
 import { Level } from "level";
 import { describe, it } from "mocha";
 import { createRandom, drawBelow } from "../../../../src/raft/random.ts";
-import { stateDatabaseOptions } from "../../../../src/storage/state/database-options.ts";
+import { stateDatabaseOptions } from "../../../../src/storage/state/generation.ts";
 import { inspectTable } from "../../../../src/storage/state/verify/table-file.ts";
 import { bytes, cleansUp, temporaryDirectory } from "./support.ts";
 

@@ -1,6 +1,6 @@
 /**
  * @module
- * URLs of origins: one form for each, so that a prefix says what is allowed.
+ * Valid names and origin URLs of cache groups. Each URL has one canonical form, so that a prefix decides what is allowed.
  */
 
 /** What a server may undo before it looks for a file: it would lead out of what is allowed. */
@@ -21,4 +21,11 @@ export function originUrl(text: string): string | null {
 /** Both as `originUrl` gives them. */
 export function isAllowedOrigin(url: string, allowed: readonly string[]): boolean {
   return allowed.some((prefix) => url.startsWith(prefix));
+}
+
+/** A group name is one path segment that clients do not rewrite. */
+const form = /^(?!\.{1,2}$)[^/\p{C}]{1,64}$/u;
+
+export function isGroupName(name: string): boolean {
+  return form.test(name) && !name.includes("\ufffd");
 }

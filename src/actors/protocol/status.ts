@@ -1,9 +1,10 @@
 /**
  * @module
- * The alarms that a leader raises for its voters, in the same words for `GET /status` and for the log.
+ * What the actors and main share to report a node's status: voter alarms, repairs and role numbers.
+ * `GET /status`, the metrics and the log use the same words for them.
  */
 
-import type { NodeId } from "../../raft/types.ts";
+import type { NodeId, Role } from "../../raft/types.ts";
 import type { MemberFault, MemberHealth } from "./ingress-raft.ts";
 
 export interface VoterAlarm {
@@ -38,3 +39,19 @@ function detailOf({ id, lagEntries, lagBytes }: MemberHealth, fault: MemberFault
       );
   }
 }
+
+/** The kinds of repair that `GET /status` and `GET /metrics` show while they run. */
+export const repairKinds = ["resync", "rollback-check", "snapshot-install"] as const;
+
+export interface Repair {
+  readonly kind: (typeof repairKinds)[number];
+  readonly detail: string;
+}
+
+export const repairMetric = {
+  name: "balsa_repair_running",
+  help: "1 while this node runs a repair of that kind",
+} as const;
+
+/** How the shared counters encode a role. */
+export const roleNumbers: Readonly<Record<Role, number>> = { follower: 0, preCandidate: 1, candidate: 2, leader: 3 };

@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { misspeltVariables } from "../../../src/cli/command/args/variables.ts";
+import { misspeltVariables } from "../../../src/cli/command/args/settings.ts";
 
 describe("variables that nobody reads", () => {
   it("are named when they are near to a real one", () => {

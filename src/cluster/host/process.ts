@@ -1,0 +1,38 @@
+/**
+ * @module
+ * The process that hosts nodes: which runtime it is, whether it runs tests, and how it exits.
+ */
+
+import { endThreads } from "../../actors/runtime/terminate.ts";
+import { StartError } from "../../base/errors/balsa-error.ts";
+
+// Bun and Deno implement worker threads and native addons only in part, and some versions crash.
+
+/** Throws a StartError under Bun and Deno. Call it before the native database is loaded. */
+export function requireNodeJs(): void {
+  const runtime = ["Bun", "Deno"].find((name) => process.versions[name.toLowerCase()] !== undefined);
+  if (runtime === undefined) return;
+  throw new StartError(
+    `a Balsa node needs Node.js, and this is ${runtime}. The client works here: start the node with Node.js ` +
+      '(npx balsa serve), and import { BalsaClient } from "balsa/client"',
+  );
+}
+
+// Under a test runner, nodes do not keep the process alive: a test whose hook timed out while a node started never gets
+// that node, so it cannot close it. Elsewhere a node keeps its process alive, as a server does.
+
+/** Mocha and Jest define one of them. Environment variables would not do: programs that a test starts inherit them. */
+const globalFunctions = ["describe", "suite"];
+
+export function isTestRunner(): boolean {
+  return globalFunctions.some((name) => typeof Reflect.get(globalThis, name) === "function");
+}
+
+/**
+ * Node.js waits for its threads when it exits, and a thread for a disk that hangs. So if one goes on for `threadsMsMax`,
+ * the process ends by SIGKILL instead of with `code`.
+ */
+export async function endProcess(code: number, threadsMsMax: number): Promise<never> {
+  if (!(await endThreads(threadsMsMax))) process.kill(process.pid, "SIGKILL");
+  process.exit(code);
+}
