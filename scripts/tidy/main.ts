@@ -5,13 +5,14 @@
  */
 
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { join, normalize } from "node:path";
+import { join, normalize, posix } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { flawsOfCitations, flawsOfDocument } from "./documents.ts";
 import { layerBreaches } from "./layers.ts";
 
 const linesMax = 400;
 const functionLinesMax = 70;
+const folderFilesMax = 20;
 const folders = ["src", "workers", "scripts", "test"];
 const documents = ["README.md", "CHANGELOG.md", "scripts/deploy/README.md"];
 
@@ -74,6 +75,15 @@ export function complaintsOf(file: string, text: string): readonly Complaint[] {
   return complaints;
 }
 
+/** One complaint for each folder with too many files. Files of any kind count; those in sub-folders do not. */
+export function crowdedFolders(files: readonly string[]): readonly Complaint[] {
+  const counts = new Map<string, number>();
+  for (const folder of files.map(posix.dirname)) counts.set(folder, (counts.get(folder) ?? 0) + 1);
+  return [...counts]
+    .filter(([, count]) => count > folderFilesMax)
+    .map(([file, count]) => ({ file, line: 1, why: `${count} files; a folder has at most ${folderFilesMax}` }));
+}
+
 /** What opens a function, as Biome lays it out: a declaration, a method, an arrow, or the end of a long signature. */
 const opening =
   /^(\s*)(?!.*\b(?:describe|describeEachWay|it|before|after)\()(?:.*\bfunction\b.*|.*=>|[#\w].*\(.*\)[^=]*|\)[^=;]*) \{$/;
@@ -102,13 +112,14 @@ function* filesIn(root: string, folder: string, extension: string): Generator<st
 }
 
 function tidy(root: string): number {
-  const complaints: Complaint[] = [];
+  const files = folders.flatMap((folder) => [...filesIn(root, folder, "")]);
+  const complaints = [...crowdedFolders(files)];
   const read = (path: string): string | undefined => {
     const full = join(root, path);
     if (!existsSync(full)) return undefined;
     return path.endsWith(".md") ? readFileSync(full, "utf8") : "";
   };
-  for (const file of folders.flatMap((folder) => [...filesIn(root, folder, ".ts")])) {
+  for (const file of files.filter((path) => path.endsWith(".ts"))) {
     const text = readFileSync(join(root, file), "utf8");
     complaints.push(...complaintsOf(file, text));
     for (const flaw of flawsOfCitations(file, text, read)) complaints.push({ file, ...flaw });

@@ -3,10 +3,11 @@
  * The tidy check sees what it is there for, and nothing else.
  */
 
+import { posix } from "node:path";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { flawsOfCitations, flawsOfDocument } from "../../scripts/tidy/documents.ts";
-import { complaintsOf } from "../../scripts/tidy/main.ts";
+import { complaintsOf, crowdedFolders } from "../../scripts/tidy/main.ts";
 
 const header = "/**\n * @module\n * What it knows.\n */\n";
 
@@ -78,6 +79,33 @@ describe("the tidy check", () => {
     expect(from('{ a } from "../client/a.ts"', "src/base/a.ts")).to.have.length(1);
     expect(from('{\n  a,\n} from "../client/a.ts"', "src/base/a.ts")).to.have.length(1);
     expect(whys("src/cli/a.ts", `${header}const a = await import("../raft/step.ts");\n`)).to.have.length(1);
+  });
+
+  it("rejects every import that points up the table of folders, types included", () => {
+    const topDown = ["cli", "cluster", "server", "actors/store", "storage", "client", "kv", "raft", "base"];
+    for (const [at, lower] of topDown.entries()) {
+      for (const upper of topDown.slice(0, at)) {
+        const text = `${header}import type { A } from "${posix.relative(lower, upper)}/a.ts";\n`;
+        expect(whys(`src/${lower}/a.ts`, text), `${lower} imports ${upper}`).to.have.length(1);
+      }
+    }
+  });
+
+  it("lets the client import only base", () => {
+    const from = (folder: string): readonly string[] =>
+      whys("src/client/a.ts", `${header}import type { A } from "../${folder}/a.ts";\n`);
+    expect(from("base")).to.deep.equal([]);
+    expect([...from("kv"), ...from("raft")]).to.have.length(2);
+  });
+
+  it("allows 20 files in a folder, and counts each sub-folder separately", () => {
+    const filesOf = (folder: string, length: number): string[] =>
+      Array.from({ length }, (_, at) => `${folder}/${at}.ts`);
+    const full = [...filesOf("src/a", 20), ...filesOf("src/a/b", 20)];
+    expect(crowdedFolders(full)).to.deep.equal([]);
+    expect(crowdedFolders([...full, "src/a/b/data.json"])).to.deep.equal([
+      { file: "src/a/b", line: 1, why: "21 files; a folder has at most 20" },
+    ]);
   });
 });
 
