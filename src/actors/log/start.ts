@@ -7,15 +7,11 @@ import { join } from "node:path";
 import { WitnessFile } from "../../storage/directory/witness-file.ts";
 import { DurableLog } from "../../storage/log/durable-log.ts";
 import { openLogDirectory } from "../../storage/log/log-directory.ts";
-import { initialImage } from "../../storage/log/segments/log-image.ts";
-import { SegmentChange } from "../../storage/log/segments/segment-change.ts";
 import { SegmentLog } from "../../storage/log/segments/segment-log.ts";
-import { SegmentSet } from "../../storage/log/segments/segment-set.ts";
 import { DiskSlotFile } from "../../storage/log/watermark/slot-file.ts";
 import { startProcessTimer, Watermark } from "../../storage/log/watermark/watermark.ts";
 import type { LogConfig } from "../protocol/config.ts";
 import type { ActorContext, RunningActor } from "../runtime/context.ts";
-import { keepShapesOf } from "../runtime/shapes.ts";
 import { orLostData, runLog } from "./run-log.ts";
 
 const watermarkSyncIntervalMs = 100;
@@ -35,7 +31,6 @@ export async function startLog(context: ActorContext<LogConfig>): Promise<Runnin
     startTimer: startProcessTimer,
   });
   const { files, release } = await orLostData(() => openLogDirectory(directory, dataDirectory));
-  keepShapesOf(new SegmentChange(initialImage(), new SegmentSet(files)));
   try {
     const witness = new WitnessFile(join(dataDirectory, "witness.json"), identity.incarnation);
     const running = await runLog(context, new DurableLog(new SegmentLog(files), watermark, directory), witness);

@@ -9,7 +9,6 @@ import { Edge, type MessageForms, plainForms } from "./channel.ts";
 import type { ActorContext, ActorName, LogFields, RunningActor, StartActor, Supervisor } from "./context.ts";
 import { watchEventLoop } from "./loop-delay.ts";
 import { returnMemory } from "./return-memory.ts";
-import { keepCommonShapes } from "./shapes.ts";
 import { Board } from "./shared-counters.ts";
 import {
   exposeOn,
@@ -23,7 +22,6 @@ import {
 
 /** Runs the actor of this thread until main stops it or it fails. A worker entry calls it once. */
 export function runActor<Config>(start: StartActor<Config>, forms: MessageForms = plainForms): void {
-  keepCommonShapes();
   const data = workerData as ThreadData;
   adoptLatch(new TerminationLatch(data.latch));
   // Under a load, no collection that could wait makes a heartbeat wait.

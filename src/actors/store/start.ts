@@ -19,11 +19,9 @@ import type { Edge } from "../runtime/channel.ts";
 import { monotonicMs } from "../runtime/clock.ts";
 import type { ActorContext, RunningActor, StartActor } from "../runtime/context.ts";
 import { Pump } from "../runtime/mailbox.ts";
-import { keepShapesOf } from "../runtime/shapes.ts";
 import { carryOut, type StoreHands } from "./carry-out.ts";
 import { StoreDisk } from "./disk.ts";
 import type { StoreInput, StoreTask } from "./input.ts";
-import { storeSamples } from "./shapes.ts";
 import { SpaceWatch } from "./space-watch.ts";
 import { createStore, type StoreState } from "./state.ts";
 import { turn } from "./step.ts";
@@ -35,7 +33,6 @@ const inputsPerTurnMax = 256;
 
 export const startStore: StartActor<StoreConfig> = async (context) => {
   const { config } = context;
-  keepShapesOf(...storeSamples());
   const jobs = new PoolJobs(config.jobEntry);
   const snapshots = await SnapshotDirectory.open(config.snapshotDirectory);
   const generations = new StateGenerations(

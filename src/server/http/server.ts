@@ -42,11 +42,6 @@ export class HttpServer {
   /** Null where no connection has TLS. */
   readonly #acceptor: Acceptor | null;
   readonly #sweeper: NodeJS.Timeout;
-  /**
-   * The last exchange of the quick lane without a token. It keeps the shapes of all that a request and its connection are made
-   * of (src/actors/runtime/shapes.ts). That is little, as long as node:http does not serve the connection.
-   */
-  #sample: Exchange | undefined;
 
   constructor(backend: Backend, options: HttpOptions) {
     this.#options = options;
@@ -192,13 +187,9 @@ export class HttpServer {
 
   /** Each connection begins in the quick lane. */
   #openLanes(server: Server): void {
-    const speakHttp = takeConnections(server);
     const options: LaneOptions = {
       headerBytesMax: this.#options.headerBytesMax,
-      speakHttp: (socket) => {
-        if (this.#sample?.request.socket === socket) this.#sample = undefined;
-        speakHttp(socket);
-      },
+      speakHttp: takeConnections(server),
       onRequest: (request, response) => this.#onArrival({ request, response, awaitsContinue: false }),
     };
     server.on("connection", (socket) => {
@@ -254,7 +245,6 @@ export class HttpServer {
     if (request.url?.charCodeAt(0) !== slash && isStreamed(request)) takeAbsoluteForm(request);
     const exchange = new Exchange(request, response, performance.now(), this.#accounts);
     exchange.awaitsContinue = awaitsContinue;
-    if (!isStreamed(request) && request.headers.authorization === undefined) this.#sample = exchange;
     return exchange;
   }
 

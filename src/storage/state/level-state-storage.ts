@@ -51,8 +51,6 @@ export class LevelStateStorage implements StateStorage, SpacedRows {
   /** `database` is open, and closed with this. */
   constructor(database: StateDatabase) {
     this.#database = database;
-    // The database holds it until it is closed. That keeps the shape of batches (src/actors/runtime/shapes.ts).
-    database.batch();
   }
 
   /** As `openStateDatabase`. */
