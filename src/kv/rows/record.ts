@@ -102,11 +102,6 @@ export function decodeRecord(key: Uint8Array, row: Uint8Array, crc32: Crc32): Cu
     throw new RecordFormatError("the checksum of a record is wrong");
   if (row[4] !== formatVersion) throw new RecordFormatError(`a record of format ${row[4] ?? 0}`);
   if (row[5] !== kinds.value && !isDeletedRow(row)) throw new RecordFormatError(`a record of kind ${row[5] ?? 0}`);
-  return recordOfRow(row);
-}
-
-/** Of a row that this process encoded, or that was verified. The value is a view of it. */
-export function recordOfRow(row: Uint8Array): CurrentRecord {
   const modRevision = modRevisionOfRow(row);
   if (isDeletedRow(row)) return { kind: "deleted", modRevision };
   return {

@@ -11,17 +11,14 @@
  *   deleted above `floor` was dropped. Such rows go only with history up to `compactedRevision`, which is raised on the
  *   board first.
  *
- * The revisions of one view never go back. So a small row that was read is kept until `floor` rises: it is exact at `floor`,
- * and a second read needs neither LevelDB nor a checksum.
+ * The revisions of one view never go back.
  */
 
 import { crc32 } from "node:zlib";
 import { currentKey, metaKey } from "../../kv/rows/keys.ts";
 import { decodeMeta } from "../../kv/rows/meta.ts";
-import { type CurrentRecord, decodeRecord, recordOfRow } from "../../kv/rows/record.ts";
+import { type CurrentRecord, decodeRecord } from "../../kv/rows/record.ts";
 import type { KeyRead, StateMoment, StateView } from "../../kv/state-view.ts";
-import { hashOfKey } from "./cache/key-hash.ts";
-import { RecentRows } from "./cache/recent-rows.ts";
 import { LevelRowMoment } from "./level-row-view.ts";
 import { openStateDatabase, type StateDatabase } from "./level-state-storage.ts";
 import { PendingRows } from "./pending-rows.ts";
@@ -40,17 +37,12 @@ export interface StateCells {
   get(cell: "revisionApplied" | "compactedRevision" | "pendingBatch"): number;
 }
 
-/** Some 13 000 rows with values of 256 bytes. */
-const keptBytes = 4 * 1024 * 1024;
-
 /** Reads the rows of a state; the same for LevelDB and memory. */
 export class RowStateView implements StateView {
   readonly #get: (rowKey: Uint8Array) => Uint8Array | undefined;
   readonly #cells: RevisionCells;
   readonly #close: () => Promise<void>;
   readonly #openMoment: () => RowMoment;
-  /** Verified rows, by the user's key, that are exact at `#floor`. */
-  readonly #kept = new RecentRows(keptBytes);
   #floor = 0;
 
   constructor(
@@ -69,13 +61,6 @@ export class RowStateView implements StateView {
   }
 
   read(key: Uint8Array): KeyRead {
-    const revision = this.revision();
-    const hash = hashOfKey(key);
-    const kept = this.#kept.get(key, hash);
-    return kept === undefined ? this.#readRow(key, hash) : keyRead(revision, recordOfRow(kept));
-  }
-
-  #readRow(key: Uint8Array, hash: number): KeyRead {
     const rowKey = currentKey(key);
     for (;;) {
       const floor = this.revision();
@@ -88,7 +73,6 @@ export class RowStateView implements StateView {
       }
       const record: CurrentRecord = verifiedNow(() => decodeRecord(key, row, crc32));
       this.#raise(record.modRevision);
-      this.#kept.set(key, hash, row);
       return keyRead(this.#floor, record);
     }
   }
@@ -109,9 +93,7 @@ export class RowStateView implements StateView {
   }
 
   #raise(revision: number): void {
-    if (revision <= this.#floor) return;
-    this.#floor = revision;
-    this.#kept.clear();
+    if (revision > this.#floor) this.#floor = revision;
   }
 }
 

@@ -230,12 +230,6 @@ const reads: readonly PlantedBug[] = [
     text: "return keyRead(this.#floor, record);",
     replacement: 'return keyRead(this.#cells.get("revisionApplied"), record);',
   },
-  {
-    name: "a row that was read is kept beyond its revision",
-    file: "storage/state/level-state-view",
-    text: "this.#kept.clear();",
-    replacement: "",
-  },
 ];
 
 const actors: readonly PlantedBug[] = [

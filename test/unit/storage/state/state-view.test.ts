@@ -54,31 +54,6 @@ describe("the view of the state", () => {
     expect(read(view, "a")).to.deep.equal({ revision: 6, value: "2" });
   });
 
-  it("reads a row once for as long as the revision stays", async () => {
-    const storage = new MemoryStateStorage();
-    const cells = new Cells();
-    let rowsRead = 0;
-    const get = (key: Uint8Array): Uint8Array | undefined => {
-      rowsRead += 1;
-      return storage.get(key);
-    };
-    const { meta } = await apply(storage, emptyMeta, [put("a", "1")]);
-    const view = new RowStateView(
-      get,
-      cells,
-      async () => undefined,
-      () => storage.moment(),
-    );
-    rowsRead = 0;
-    const first = view.read(bytes("a"));
-    expect(view.read(bytes("a"))).to.deep.equal(first);
-    expect(rowsRead).to.equal(1);
-
-    cells.revisionApplied = (await apply(storage, meta, [put("a", "2")])).meta.revision;
-    expect(read(view, "a")).to.deep.equal({ revision: 2, value: "2" });
-    expect(rowsRead).to.equal(2);
-  });
-
   it("is exact and no older than the board, in any order of writes, reads and moments", async () => {
     const step = fc.tuple(
       fc.constantFrom("put", "delete", "show", "moment", "read", "read"),
