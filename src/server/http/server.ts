@@ -65,7 +65,8 @@ export class HttpServer {
     // node:http drops what exceeds its count of fields without a word: a condition or a second Host would go unseen.
     // `maxHeaderSize` bounds them.
     server.maxHeadersCount = 0;
-    // A client may close its half of the connection and still read: it is owed its answer.
+    // A client may half-close the connection and still read its response. The property is undocumented, and node:http has
+    // no public option for it. connection.test.ts fails if it stops working.
     Object.assign(server, { httpAllowHalfOpen: true });
     this.#acceptor = this.#createAcceptor(server, backend);
     server.on("request", (request, response) => this.#onArrival({ request, response, awaitsContinue: false }));

@@ -23,7 +23,7 @@ export function itemObject(key: Uint8Array, record: ItemRecord): object {
   };
 }
 
-/** `JSON.stringify` of `itemObject`, for a seventh of its price where bytes are plain text: listings make very many. */
+/** `JSON.stringify` of `itemObject`, but faster where bytes are plain text: listings make very many. */
 export function itemText(key: Uint8Array, record: ItemRecord): string {
   const { value, createRevision, modRevision, version, leaseId } = record;
   const shown = value === null ? "" : `,${memberText("value", value)}`;
@@ -32,8 +32,8 @@ export function itemText(key: Uint8Array, record: ItemRecord): string {
 }
 
 function memberText(name: string, bytes: Uint8Array): string {
-  if (standsForItself(bytes)) return `"${name}":"${Buffer.prototype.latin1Slice.call(bytes, 0, bytes.length)}"`;
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  if (standsForItself(bytes)) return `"${name}":"${buffer.toString("latin1")}"`;
   return isUtf8(buffer)
     ? `"${name}":${JSON.stringify(buffer.toString("utf8"))}`
     : `"${name}Base64":"${buffer.toString("base64")}"`;

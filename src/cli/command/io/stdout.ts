@@ -27,7 +27,10 @@ function isClosedPipe({ code }: NodeJS.ErrnoException): boolean {
   return code === "EPIPE" || code === "ECONNRESET";
 }
 
-/** Node.js ignores a short write to a file, so a disk that fills up during the last write would go unnoticed. */
+/**
+ * Node.js ignores a short write to a file, so a disk that fills up during the last write would go unnoticed. No public API
+ * reports it, so this replaces the stream's `_write`. pipes-and-links.test.ts fails if that stops working.
+ */
 function completeShortWrites(): void {
   process.stdout._write = (chunk: Uint8Array, _encoding, done): void => {
     try {
