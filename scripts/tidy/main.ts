@@ -7,6 +7,7 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join, normalize, posix } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
+import { dynamicImportCycles } from "./cycles.ts";
 import { flawsOfCitations, flawsOfDocument } from "./documents.ts";
 import { layerBreaches } from "./layers.ts";
 
@@ -78,7 +79,7 @@ export function complaintsOf(file: string, text: string): readonly Complaint[] {
 /** One complaint for each folder with too many files. Files of any kind count; those in sub-folders do not. */
 export function crowdedFolders(files: readonly string[]): readonly Complaint[] {
   const counts = new Map<string, number>();
-  for (const folder of files.map(posix.dirname)) counts.set(folder, (counts.get(folder) ?? 0) + 1);
+  for (const folder of files.map((file) => posix.dirname(file))) counts.set(folder, (counts.get(folder) ?? 0) + 1);
   return [...counts]
     .filter(([, count]) => count > folderFilesMax)
     .map(([file, count]) => ({ file, line: 1, why: `${count} files; a folder has at most ${folderFilesMax}` }));
@@ -119,8 +120,11 @@ function tidy(root: string): number {
     if (!existsSync(full)) return undefined;
     return path.endsWith(".md") ? readFileSync(full, "utf8") : "";
   };
-  for (const file of files.filter((path) => path.endsWith(".ts"))) {
-    const text = readFileSync(join(root, file), "utf8");
+  const sources = new Map(
+    files.filter((file) => file.endsWith(".ts")).map((file) => [file, readFileSync(join(root, file), "utf8")]),
+  );
+  complaints.push(...dynamicImportCycles(sources));
+  for (const [file, text] of sources) {
     complaints.push(...complaintsOf(file, text));
     for (const flaw of flawsOfCitations(file, text, read)) complaints.push({ file, ...flaw });
   }

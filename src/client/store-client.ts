@@ -4,6 +4,9 @@
  * is safe.
  */
 
+// Programs for browsers often do not name this library themselves, and the types would not compile.
+/// <reference lib="esnext.disposable" preserve="true" />
+
 import { CachedValues, Caches } from "./api/caches.ts";
 import type { Change } from "./api/change.ts";
 import { type Item, itemOf, type KeyHead, numberIn } from "./api/item.ts";

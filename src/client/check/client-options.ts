@@ -18,9 +18,6 @@ export interface TlsOptions {
   readonly key?: string | Uint8Array | undefined;
 }
 
-// Programs for browsers often do not name this library themselves, and the types would not compile.
-/// <reference lib="esnext.disposable" preserve="true" />
-
 export interface ClientOptions {
   /**
    * URLs of nodes, as `http://127.0.0.1:8091`; without a scheme, `http://` is meant. With `tls`, and with a

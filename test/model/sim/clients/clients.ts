@@ -14,7 +14,7 @@ import type { World } from "../world.ts";
 import { type AskOnce, KeyedWrite, keyOf } from "./keyed-clients.ts";
 import { type Ask, LeaseHolder } from "./lease-clients.ts";
 import { Look } from "./look-clients.ts";
-import { Requests } from "./requests.ts";
+import type { Requests } from "./requests.ts";
 import { grantAt, type Secret, SimulatedTokens, unauthenticated, withGrant } from "./token-clients.ts";
 import { Watch } from "./watch-clients.ts";
 import { type NumberedName, SimulatedSessions } from "./write-sessions.ts";
