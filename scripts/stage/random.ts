@@ -29,6 +29,10 @@ export class Random {
     if (from.length === 0) throw new RangeError("nothing to pick from");
     return from[at] as T;
   }
+
+  bytes(length: number): Uint8Array {
+    return new Uint8Array(length).map(() => this.below(256));
+  }
 }
 
 /** Counts who had how many turns. */

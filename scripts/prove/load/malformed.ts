@@ -11,6 +11,7 @@ import { defaultLinkLimits } from "../../../src/actors/transport/wire/limits.ts"
 import { peerMessageToWire } from "../../../src/actors/transport/wire/message-parser.ts";
 import { orProtocolError, PeerProtocolError } from "../../../src/actors/transport/wire/protocol-error.ts";
 import type { Message } from "../../../src/raft/message.ts";
+import { type Random } from "../../stage/random.ts";
 
 /** What became of what was sent. */
 export interface Sent {
@@ -24,39 +25,15 @@ export interface Sent {
 const patienceMs = 5_000;
 const lanes = 16;
 
-/** Numbers below a bound, repeated by their seed (xorshift32). */
-export class Dice {
-  #state: number;
-
-  constructor(seed: number) {
-    this.#state = seed >>> 0 || 1;
-  }
-
-  below(bound: number): number {
-    let state = this.#state;
-    state ^= state << 13;
-    state ^= state >>> 17;
-    state ^= state << 5;
-    this.#state = state >>> 0;
-    return this.#state % bound;
-  }
-
-  pick<T>(from: readonly T[]): T {
-    const picked = from[this.below(from.length)];
-    if (picked === undefined) throw new RangeError("there is nothing to pick from");
-    return picked;
-  }
-}
-
 /** One to four places changed, cut out, doubled or cut off. */
-function mutated(bytes: Uint8Array, dice: Dice): Uint8Array {
+function mutated(bytes: Uint8Array, random: Random): Uint8Array {
   let result = [...bytes];
-  for (let change = dice.below(4); change >= 0 && result.length > 0; change--) {
-    const at = dice.below(result.length);
-    const kind = dice.below(4);
-    if (kind === 0) result[at] = dice.below(256);
-    else if (kind === 1) result.splice(at, 1 + dice.below(8));
-    else if (kind === 2) result.splice(at, 0, ...result.slice(at, at + dice.below(64)));
+  for (let change = random.below(4); change >= 0 && result.length > 0; change--) {
+    const at = random.below(result.length);
+    const kind = random.below(4);
+    if (kind === 0) result[at] = random.below(256);
+    else if (kind === 1) result.splice(at, 1 + random.below(8));
+    else if (kind === 2) result.splice(at, 0, ...result.slice(at, at + random.below(64)));
     else result = result.slice(0, at);
   }
   return Uint8Array.from(result);
@@ -73,11 +50,11 @@ const requests: readonly string[] = [
 ];
 
 /** Each on a connection of its own, which says that nothing follows. */
-export async function sendRequests(address: Address, count: number, dice: Dice): Promise<Sent> {
+export async function sendRequests(address: Address, count: number, random: Random): Promise<Sent> {
   const encoded = requests.map((text) => Buffer.from(text, "latin1"));
   return await inLanes(count, async () => {
     const socket = connect({ ...address, allowHalfOpen: true });
-    socket.end(mutated(dice.pick(encoded), dice));
+    socket.end(mutated(random.pick(encoded), random));
     return await endOf(socket);
   });
 }
@@ -88,11 +65,16 @@ interface Address {
 }
 
 /** Each after a proper hello, on a connection of its own. Not one of them can be read as a message. */
-export async function sendFrames(address: Address, as: Omit<Hello, "from">, count: number, dice: Dice): Promise<Sent> {
+export async function sendFrames(
+  address: Address,
+  as: Omit<Hello, "from">,
+  count: number,
+  random: Random,
+): Promise<Sent> {
   let lane = 0;
   return await inLanes(count, async () => {
     const from = `stranger-${lane++ % lanes}`;
-    const frame = malformedFrame(from, as.to, dice);
+    const frame = malformedFrame(from, as.to, random);
     const socket = connect(address);
     if (!(await isWelcome(socket, { ...as, from }))) return patienceMs;
     socket.end(frame);
@@ -100,7 +82,7 @@ export async function sendFrames(address: Address, as: Omit<Hello, "from">, coun
   });
 }
 
-function malformedFrame(from: string, to: string, dice: Dice): Uint8Array {
+function malformedFrame(from: string, to: string, random: Random): Uint8Array {
   const keeper = {
     nodeId: to,
     clusterId: "",
@@ -110,15 +92,15 @@ function malformedFrame(from: string, to: string, dice: Dice): Uint8Array {
   };
   for (;;) {
     const frame = encodeFrame([
-      peerMessageToWire({ kind: "core", message: dice.pick(messages(from, to)), entries: undefined }),
+      peerMessageToWire({ kind: "core", message: random.pick(messages(from, to)), entries: undefined }),
     ]);
-    const body = mutated(frame.subarray(4), dice);
+    const body = mutated(frame.subarray(4), random);
     const readable = orProtocolError("messageMalformed", () =>
       parseFrame(body, from, { limits: defaultLinkLimits, keeper }),
     );
     if (!(readable instanceof PeerProtocolError)) continue;
     const framed = new Uint8Array(4 + body.byteLength);
-    new DataView(framed.buffer).setUint32(0, dice.below(8) === 0 ? dice.below(2 ** 31) : body.byteLength);
+    new DataView(framed.buffer).setUint32(0, random.below(8) === 0 ? random.below(2 ** 31) : body.byteLength);
     framed.set(body, 4);
     return framed;
   }

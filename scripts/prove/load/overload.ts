@@ -14,11 +14,12 @@ import type { LoadTool } from "../../stage/load/scenario.ts";
 import { findWrk } from "../../stage/load/wrk.ts";
 import { MemoryWatch } from "../../stage/memory-watch.ts";
 import { quantileBetween, readHistogram } from "../../stage/metrics.ts";
+import { Random } from "../../stage/random.ts";
 import { leaderOf, type Stage, type StagedNode } from "../../stage/stage.ts";
 import { formatCount, formatMs, median } from "../../stage/table.ts";
 import type { Check, Experiment } from "../experiment.ts";
 import { BadClients } from "./bad-clients.ts";
-import { Dice, type Sent, sendFrames, sendRequests } from "./malformed.ts";
+import { type Sent, sendFrames, sendRequests } from "./malformed.ts";
 
 const connectionCounts = [64, 256, 2_560] as const;
 const warmMs = 2_000;
@@ -268,7 +269,7 @@ async function sendRubbish(nodes: readonly StagedNode[], seed: number): Promise<
     levelMax,
     level: 1,
   } as const;
-  const [requests, frames] = [new Dice(seed), new Dice(seed + 1)];
+  const [requests, frames] = [new Random(seed), new Random(seed + 1)];
   return [
     await sendRequests(addressOf(target), requestCount, requests),
     await sendFrames(splitAddress(raftAddr), hello, frameCount, frames),

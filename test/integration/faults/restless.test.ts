@@ -1,8 +1,8 @@
 import { rm } from "node:fs/promises";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
+import { Random } from "../../../scripts/stage/random.ts";
 import { BalsaClient, BalsaError, type BalsaNode, startNode } from "../../../src/cluster/index.ts";
-import { Random } from "../../model/fuzz/random.ts";
 import { expectEqualStates } from "../../support/cluster/equal-states.ts";
 import { type LinkFaults, LinkProxy } from "../../support/cluster/link-proxy.ts";
 

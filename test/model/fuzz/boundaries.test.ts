@@ -1,5 +1,6 @@
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
+import { Random } from "../../../scripts/stage/random.ts";
 import { decodeUntrusted, encode } from "../../../src/base/cbor/codec.ts";
 import { defaultCodecLimits } from "../../../src/base/cbor/well-formed.ts";
 import { everyEndpoint } from "../../../src/server/http/routes.ts";
@@ -9,7 +10,7 @@ import { ask, problemOf } from "../../support/server/client.ts";
 import { FakeNode } from "../../support/server/fake-node.ts";
 import { giveToken } from "../../support/server/tokens.ts";
 import { type Field, type Sample, samples } from "./boundary-requests.ts";
-import { fuzzSeed, Random } from "./random.ts";
+import { fuzzSeed } from "./random.ts";
 
 const characters = ["a", "é", "名", "😀", "\u0001", "\u0000", '"', "/", "%", "\ud800", "9"];
 /** Each limit on a length, in characters or in bytes. Draws are one below, at, or one above it. */

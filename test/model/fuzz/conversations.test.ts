@@ -1,11 +1,12 @@
 import { connect, Socket } from "node:net";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
+import { Random } from "../../../scripts/stage/random.ts";
 import { RequestReader } from "../../../src/server/http/fast-path/request.ts";
 import { ask } from "../../support/server/client.ts";
 import { baseConfig, FakeNode } from "../../support/server/fake-node.ts";
 import { type Conversation, conversation } from "./conversations.ts";
-import { fuzzSeed, Random } from "./random.ts";
+import { fuzzSeed } from "./random.ts";
 
 const cases = Number(process.env["BALSA_FUZZ_CASES"] ?? 400);
 

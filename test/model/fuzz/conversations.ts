@@ -4,7 +4,8 @@
  * wrong ones.
  */
 
-import { mutated, type Random } from "./random.ts";
+import { type Random } from "../../../scripts/stage/random.ts";
+import { mutated } from "./random.ts";
 
 /** What the client sends at once, and the methods of the requests in it, each of which is answered. */
 export interface Step {

@@ -1,11 +1,12 @@
 import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
+import { Random } from "../../../scripts/stage/random.ts";
 import { encodeFrame } from "../../../src/actors/transport/wire/frame.ts";
 import { type PeerMessage, peerMessageToWire } from "../../../src/actors/transport/wire/message-parser.ts";
 import { closeNodes, heartbeat, startNode } from "../../unit/actors/transport/harness.ts";
 import { acceptedPeer, closeRawPeers, RawPeer } from "../../unit/actors/transport/raw-peer.ts";
 import { sampleMessages, sampleServices } from "../../unit/actors/transport/sample.ts";
-import { fuzzSeed, mutated, Random } from "./random.ts";
+import { fuzzSeed, mutated } from "./random.ts";
 
 const cases = 10_000;
 

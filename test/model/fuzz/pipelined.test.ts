@@ -1,10 +1,11 @@
 import { connect } from "node:net";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
+import { Random } from "../../../scripts/stage/random.ts";
 import type { Propose } from "../../../src/actors/protocol/ingress-raft.ts";
 import { ask } from "../../support/server/client.ts";
 import { FakeNode } from "../../support/server/fake-node.ts";
-import { fuzzSeed, Random } from "./random.ts";
+import { fuzzSeed } from "./random.ts";
 
 const connections = Number(process.env["BALSA_FUZZ_CASES"] ?? 60);
 const read = "GET /key/none?level=stale HTTP/1.1\r\nHost: localhost\r\n\r\n";

@@ -3,43 +3,10 @@
  * Seeded randomness for fuzz: a run is repeated by `BALSA_FUZZ_SEED=<seed>`.
  */
 
+import { type Random } from "../../../scripts/stage/random.ts";
+
 /** The seed of this run: given, or drawn once. */
 export const fuzzSeed: number = Number(process.env["BALSA_FUZZ_SEED"] ?? Math.floor(Math.random() * 2 ** 32));
-
-/** xorshift128, seeded by splitmix32. */
-export class Random {
-  readonly #state = new Uint32Array(4);
-
-  constructor(seed: number) {
-    let s = seed >>> 0;
-    for (let word = 0; word < 4; word += 1) {
-      s = (s + 0x9e3779b9) >>> 0;
-      let z = Math.imul(s ^ (s >>> 16), 0x85ebca6b);
-      z = Math.imul(z ^ (z >>> 13), 0xc2b2ae35);
-      this.#state[word] = z ^ (z >>> 16);
-    }
-    // The first draws of neighbouring seeds are alike.
-    for (let drawn = 0; drawn < 16; drawn += 1) this.below(1);
-  }
-
-  /** A whole number from 0 to below `bound`. */
-  below(bound: number): number {
-    const [x = 0, y = 0, z = 0, w = 0] = this.#state;
-    const t = x ^ (x << 11);
-    this.#state.set([y, z, w, w ^ (w >>> 19) ^ (t ^ (t >>> 8))]);
-    return Math.floor(((this.#state[3] ?? 0) / 2 ** 32) * bound);
-  }
-
-  pick<T>(from: readonly T[]): T {
-    const picked = from[this.below(from.length)];
-    if (picked === undefined) throw new RangeError("nothing to pick from");
-    return picked;
-  }
-
-  bytes(length: number): Uint8Array {
-    return new Uint8Array(length).map(() => this.below(256));
-  }
-}
 
 /** Heads that have hurt CBOR decoders: bignums, references, indefinite, huge and deep lists. */
 const nastyHeads: readonly (readonly number[])[] = [

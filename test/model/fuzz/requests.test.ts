@@ -1,10 +1,11 @@
 import { connect } from "node:net";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
+import { Random } from "../../../scripts/stage/random.ts";
 import { sessionNumberMax } from "../../../src/kv/limits.ts";
 import { ask } from "../../support/server/client.ts";
 import { FakeNode } from "../../support/server/fake-node.ts";
-import { fuzzSeed, mutated, Random } from "./random.ts";
+import { fuzzSeed, mutated } from "./random.ts";
 
 const cases = 3000;
 const atOnce = 20;

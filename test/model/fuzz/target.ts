@@ -4,8 +4,9 @@
  */
 
 import { isDeepStrictEqual } from "node:util";
+import { Random } from "../../../scripts/stage/random.ts";
 import { startTimer } from "./duration.ts";
-import { mutated, Random } from "./random.ts";
+import { mutated } from "./random.ts";
 
 /** Given by a target for bytes that its parser refused in the way that it declares. */
 export const refused: unique symbol = Symbol("refused");

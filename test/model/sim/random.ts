@@ -4,27 +4,14 @@
  * out changes nothing that the others draw.
  */
 
-export class Random {
-  #state: number;
+import { Random as SeededRandom } from "../../../scripts/stage/random.ts";
 
+export class Random extends SeededRandom {
   constructor(seed: number, stream: string) {
     let hash = 0x811c9dc5 ^ seed;
     for (let at = 0; at < stream.length; at += 1) hash = Math.imul(hash ^ stream.charCodeAt(at), 0x01000193);
-    this.#state = hash | 0;
+    super(hash);
     for (let round = 0; round < 4; round += 1) this.next();
-  }
-
-  /** In [0, 1). */
-  next(): number {
-    this.#state = (this.#state + 0x6d2b79f5) | 0;
-    let mixed = Math.imul(this.#state ^ (this.#state >>> 15), 1 | this.#state);
-    mixed = (mixed + Math.imul(mixed ^ (mixed >>> 7), 61 | mixed)) ^ mixed;
-    return ((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32;
-  }
-
-  /** A whole number in [0, end). */
-  below(end: number): number {
-    return Math.floor(this.next() * end);
   }
 
   /** A whole number in [from, end). */
@@ -44,13 +31,6 @@ export class Random {
   /** How long until the next of events that come `perSecond`, in microseconds. */
   waitUs(perSecond: number): number {
     return Math.ceil((-Math.log(1 - this.next()) / perSecond) * 1e6);
-  }
-
-  /** One of `items`, which are not empty. */
-  pick<T>(items: readonly T[]): T {
-    const item = items[this.below(items.length)];
-    if (item === undefined) throw new RangeError("nothing to pick from");
-    return item;
   }
 
   /** `count` of `items`, in random order. */

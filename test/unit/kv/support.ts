@@ -178,14 +178,3 @@ export function putAll(pairs: Readonly<Record<string, string>>, time = 0): Machi
 export function compact(revision: number): MachineEntry {
   return command({ kind: "compact", revision });
 }
-
-/** A small generator with a seed (mulberry32): whole numbers in [0, below). */
-export function random(seed: number): (below: number) => number {
-  let state = seed >>> 0;
-  return (below) => {
-    state = (state + 0x6d2b79f5) >>> 0;
-    let mixed = Math.imul(state ^ (state >>> 15), state | 1);
-    mixed ^= mixed + Math.imul(mixed ^ (mixed >>> 7), mixed | 61);
-    return ((mixed ^ (mixed >>> 14)) >>> 0) % below;
-  };
-}
