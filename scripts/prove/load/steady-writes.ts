@@ -5,8 +5,8 @@
  * 18 000 of them.
  */
 
-import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { BalsaClient } from "../../../src/client/balsa-client.ts";
+import { FaultProxy } from "../../stage/fault-proxy.ts";
 import { readNumber } from "../../stage/metrics.ts";
 import type { StagedNode } from "../../stage/stage.ts";
 import { formatCount } from "../../stage/table.ts";
@@ -30,18 +30,25 @@ export const writesForLong: SteadyCase = {
   writeMsMax: 2_000,
   prepare: async (nodes, size) => {
     const before = await versionsOf(nodes[0]);
-    const links = await Promise.all(nodes.map(({ url }) => LossyLink.open(new URL(url))));
+    let [responses, lost] = [0, 0];
+    const resetAfter = (_: Buffer, isResponse: boolean): number | undefined => {
+      if (!isResponse || ++responses % lostEvery !== 0) return undefined;
+      lost += 1;
+      return 0;
+    };
+    const proxies = await Promise.all(
+      nodes.map(({ url }) => FaultProxy.listen({ resetAfter }, Number(new URL(url).port))),
+    );
     return async () => {
-      const client = new BalsaClient({ endpoints: links.map(({ endpoint }) => endpoint), timeoutMs });
+      const client = new BalsaClient({ endpoints: proxies.map(({ port }) => `http://127.0.0.1:${port}`), timeoutMs });
       try {
         await client.put(readKey, new Uint8Array(readBytes));
         const failed = await write(client, size);
-        const lost = links.reduce((sum, link) => sum + link.lost, 0);
         const counted = (await versionsOf(nodes[0])) - before;
         return { checks: [...outcomeChecks({ size, failed, lost, counted }), ...(await memoryChecks(nodes[0]))] };
       } finally {
         client.close();
-        for (const link of links) link.close();
+        await Promise.all(proxies.map((proxy) => proxy.close()));
       }
     };
   },
@@ -97,51 +104,6 @@ async function versionsOf(node: StagedNode | undefined): Promise<number> {
   const answer = await fetch(`${node?.url}/keys?prefix=long/&limit=${keys}&values=false`);
   const { items } = (await answer.json()) as { readonly items: readonly { readonly version: number }[] };
   return items.reduce((sum, { version }) => sum + version, 0);
-}
-
-/** Passes bytes between a client and a node, and cuts the connection in place of some answers. */
-class LossyLink {
-  lost = 0;
-  readonly #server: Server;
-  readonly #sockets = new Set<Socket>();
-  #answers = 0;
-
-  private constructor(target: URL) {
-    this.#server = createServer({ noDelay: true }, (client) => {
-      const node = connect({ host: target.hostname, port: Number(target.port), noDelay: true });
-      const cut = (): void => {
-        client.destroy();
-        node.destroy();
-        this.#sockets.delete(client);
-      };
-      this.#sockets.add(client);
-      for (const socket of [client, node]) socket.on("error", cut).on("close", cut);
-      client.on("data", (bytes) => node.write(bytes));
-      node.on("data", (bytes) => {
-        this.#answers += 1;
-        if (this.#answers % lostEvery !== 0) return void client.write(bytes);
-        this.lost += 1;
-        cut();
-      });
-    });
-  }
-
-  static async open(target: URL): Promise<LossyLink> {
-    const link = new LossyLink(target);
-    await new Promise<void>((resolve) => {
-      link.#server.listen(0, "127.0.0.1", resolve);
-    });
-    return link;
-  }
-
-  get endpoint(): string {
-    return `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
-  }
-
-  close(): void {
-    this.#server.close();
-    for (const socket of this.#sockets) socket.destroy();
-  }
 }
 
 function atMost(what: string, most: number, measured: number): Check {

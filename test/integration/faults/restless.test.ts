@@ -1,19 +1,22 @@
 import { rm } from "node:fs/promises";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
+import { FaultProxy, type ProxyFaults } from "../../../scripts/stage/fault-proxy.ts";
 import { Random } from "../../../scripts/stage/random.ts";
 import { BalsaClient, BalsaError, type BalsaNode, startNode } from "../../../src/cluster/index.ts";
 import { expectEqualStates } from "../../support/cluster/equal-states.ts";
-import { type LinkFaults, LinkProxy } from "../../support/cluster/link-proxy.ts";
 
 const seed = Number(process.env["BALSA_FUZZ_SEED"] ?? 4_211);
 const tickMs = 50;
 
 /** Three nodes that reach each other through proxies alone. */
 class RestlessCluster {
-  readonly faults: LinkFaults = { delayMs: 0, isReset: (bytes) => this.#isReset(bytes) };
+  readonly faults: ProxyFaults = {
+    delayMs: 0,
+    resetAfter: ({ length }) => (this.#isReset(length) ? length >>> 1 : undefined),
+  };
   readonly nodes: BalsaNode[] = [];
-  readonly #proxies: LinkProxy[] = [];
+  readonly #proxies: FaultProxy[] = [];
   readonly #random = new Random(seed);
   readonly #clients: BalsaClient[] = [];
   resets = 0;
@@ -22,7 +25,7 @@ class RestlessCluster {
 
   async add(snapshotLogBytes?: number): Promise<BalsaNode> {
     const id = `n${this.nodes.length + 1}`;
-    const proxy = await LinkProxy.listen(this.faults);
+    const proxy = await FaultProxy.listen(this.faults);
     this.#proxies.push(proxy);
     const [first] = this.nodes;
     const begin =
@@ -30,8 +33,8 @@ class RestlessCluster {
         ? ({ kind: "bootstrap" } as const)
         : ({ kind: "join", url: first.httpUrl, learner: false } as const);
     const bounds = snapshotLogBytes === undefined ? {} : { snapshotLogBytes };
-    const node = await startNode({ id, begin, tickMs, advertiseRaft: proxy.address, ...bounds });
-    proxy.leadTo(node.raftAddr);
+    const node = await startNode({ id, begin, tickMs, advertiseRaft: `127.0.0.1:${proxy.port}`, ...bounds });
+    proxy.targetPort = Number(node.raftAddr.split(":").at(-1));
     this.nodes.push(node);
     await node.ready();
     return node;
