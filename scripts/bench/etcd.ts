@@ -3,10 +3,10 @@
  * Three etcd nodes on loopback, for the same measurement over their JSON gateway in the same run.
  */
 
-import { type ChildProcess, execFile, spawn } from "node:child_process";
+import { type ChildProcess, spawn } from "node:child_process";
 import { join } from "node:path";
-import { promisify } from "node:util";
 import { sleep } from "../../src/base/async/timer.ts";
+import { run } from "../stage/child.ts";
 import { freePorts } from "../stage/ports.ts";
 import { until } from "../stage/stage.ts";
 
@@ -22,7 +22,7 @@ export interface EtcdCluster {
 
 /** Null when etcd is not on the path. Throws when it is and does not become healthy. */
 export async function startEtcd(directory: string): Promise<EtcdCluster | null> {
-  const version = await promisify(execFile)("etcd", ["--version"]).catch(() => null);
+  const version = await run("etcd", ["--version"]).catch(() => null);
   if (version === null) return null;
   const ports = await freePorts(members * 2);
   const nodes = Array.from({ length: members }, (_, at) => ({

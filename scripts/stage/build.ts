@@ -5,7 +5,7 @@
 
 import { existsSync, readFileSync, symlinkSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { run } from "./child.ts";
+import { runInGroup } from "./child.ts";
 
 export interface Build {
   /** What it is called in the report. */
@@ -36,18 +36,18 @@ export async function buildOf(against: string, { root, directory }: BuildPlace):
 /** The full name of the commit and its subject; undefined when there is none of that name. */
 async function commitOf(root: string, revision: string): Promise<string | undefined> {
   const args = ["-C", root, "rev-parse", "--quiet", "--verify", "--end-of-options", `${revision}^{commit}`];
-  const output = await run("git", args).catch(() => "");
+  const output = await runInGroup("git", args).catch(() => "");
   return output === "" ? undefined : output.trim();
 }
 
 async function buildRevision(commit: string, { root, directory }: BuildPlace): Promise<Build> {
   // A clone leaves no trace in the repository, as a worktree would that is not taken down in order.
-  await run("git", ["clone", "--quiet", "--shared", "--no-checkout", root, directory]);
-  await run("git", ["-C", directory, "checkout", "--quiet", "--detach", commit]);
+  await runInGroup("git", ["clone", "--quiet", "--shared", "--no-checkout", root, directory]);
+  await runInGroup("git", ["-C", directory, "checkout", "--quiet", "--detach", commit]);
   if (haveSamePackages(root, directory)) symlinkSync(join(root, "node_modules"), join(directory, "node_modules"));
-  else await run("npm", ["ci", "--no-audit", "--no-fund"], directory);
-  await run("npm", ["run", "build"], directory);
-  const name = await run("git", ["-C", directory, "log", "-1", "--format=%h %s"]);
+  else await runInGroup("npm", ["ci", "--no-audit", "--no-fund"], directory);
+  await runInGroup("npm", ["run", "build"], directory);
+  const name = await runInGroup("git", ["-C", directory, "log", "-1", "--format=%h %s"]);
   return { name: name.trim(), binary: binaryIn(directory) };
 }
 

@@ -3,8 +3,8 @@
  * What an operator does to the members: requests, and the command line.
  */
 
-import { spawn } from "node:child_process";
 import { binaryPath } from "../../src/cluster/package-files.ts";
+import { Child, type ChildExit } from "./child.ts";
 
 const callMsMax = 40_000;
 
@@ -36,28 +36,8 @@ export async function post(url: string, body: object, timeout?: string): Promise
   return code === undefined ? `${answer.status}` : `${answer.status} ${code}`;
 }
 
-export interface CommandEnd {
-  readonly code: number | null;
-  readonly stdout: string;
-  readonly stderr: string;
-}
-
 /** Runs the command line to its end. `env` is added to this process's own variables. */
-export function balsa(args: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<CommandEnd> {
-  const child = spawn(process.execPath, [binaryPath(), ...args], {
-    stdio: ["ignore", "pipe", "pipe"],
-    timeout: callMsMax,
-    killSignal: "SIGKILL",
-    env: { ...process.env, ...env },
-  });
-  const said = { stdout: "", stderr: "" };
-  for (const name of ["stdout", "stderr"] as const) {
-    child[name].setEncoding("utf8").on("data", (text: string) => {
-      said[name] += text;
-    });
-  }
-  return new Promise((resolve, reject) => {
-    child.on("error", reject);
-    child.on("close", (code) => resolve({ code, ...said }));
-  });
+export function balsa(args: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<ChildExit> {
+  const options = { env: { ...process.env, ...env }, timeoutMs: callMsMax };
+  return new Child(process.execPath, [binaryPath(), ...args], options).finish();
 }

@@ -3,12 +3,12 @@
  * What this machine offers for breaking disks, found out by trying.
  */
 
-import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { messageOf } from "../../src/base/errors/caught.ts";
+import { runSync } from "../stage/child.ts";
 import { LoopDisk } from "./loop-disk.ts";
 
 /** The source beside this file's own, which stays where it is when the project is compiled. */
@@ -44,7 +44,7 @@ export function probe(directory: string, hasOwnMounts: boolean): Abilities {
     },
     "disk faults": () => buildDiskFaults(library),
     owners: tryOwners,
-    "file limits": () => run("prlimit", "--pid", `${process.pid}`, "--nofile"),
+    "file limits": () => runSync("prlimit", "--pid", `${process.pid}`, "--nofile"),
   };
   for (const name of abilityNames) {
     try {
@@ -58,8 +58,8 @@ export function probe(directory: string, hasOwnMounts: boolean): Abilities {
 
 /** Throws where there is no C compiler, or no Linux. */
 export function buildDiskFaults(library: string): void {
-  run("cc", "-shared", "-fPIC", "-O2", "-o", library, source, "-ldl");
-  run("env", `LD_PRELOAD=${library}`, "true");
+  runSync("cc", "-shared", "-fPIC", "-O2", "-o", library, source, "-ldl");
+  runSync("env", `LD_PRELOAD=${library}`, "true");
 }
 
 function tryLoopDisk(): void {
@@ -78,14 +78,10 @@ function tryOwners(): void {
     const file = join(directory, "file");
     mkdirSync(join(directory, "folder"));
     writeFileSync(file, "", { mode: 0o600 });
-    run("chown", "65534:65534", file);
+    runSync("chown", "65534:65534", file);
     const [program, ...args] = withoutOverride;
-    run(program, ...args, "sh", "-c", `! cat '${file}' 2>/dev/null`);
+    runSync(program, ...args, "sh", "-c", `! cat '${file}' 2>/dev/null`);
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
-}
-
-function run(program: string, ...args: readonly string[]): void {
-  execFileSync(program, args, { stdio: ["ignore", "ignore", "pipe"] });
 }

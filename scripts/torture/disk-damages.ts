@@ -3,9 +3,9 @@
  * What disks do to nodes that run: they fill up, fail, hang, and lose their power.
  */
 
-import { execFileSync } from "node:child_process";
 import { readdirSync } from "node:fs";
 import { sleep } from "../../src/base/async/timer.ts";
+import { runSync } from "../stage/child.ts";
 import type { Faults } from "./disk-faults.ts";
 import type { KeptNode } from "./kept-node.ts";
 import type { Damage, Inflicted, Scene } from "./scene.ts";
@@ -46,7 +46,7 @@ export async function noFilesLeft(scene: Scene): Promise<Inflicted> {
   const limit = (soft: string): void => {
     // It may have ended.
     if (node.staged.process.pid === pid && node.isRunning) {
-      execFileSync("prlimit", ["--pid", `${pid}`, `--nofile=${soft}:`], { stdio: "ignore" });
+      runSync("prlimit", "--pid", `${pid}`, `--nofile=${soft}:`);
     }
   };
   limit(`${open}`);

@@ -5,9 +5,9 @@
  * It is mounted in the namespace of this process alone, and so is gone with it, however that ends.
  */
 
-import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, statfsSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
+import { runSync } from "../stage/child.ts";
 import { until } from "../stage/stage.ts";
 
 /** What nobody syncs stays in memory for ten minutes. */
@@ -24,8 +24,8 @@ export class LoopDisk {
     this.path = path;
     this.#image = `${path}.img`;
     mkdirSync(path, { recursive: true });
-    run("truncate", "-s", `${mebibytes}M`, this.#image);
-    run("mkfs.ext4", "-q", "-F", "-m", "0", this.#image);
+    runSync("truncate", "-s", `${mebibytes}M`, this.#image);
+    runSync("mkfs.ext4", "-q", "-F", "-m", "0", this.#image);
     this.#mount();
   }
 
@@ -34,7 +34,7 @@ export class LoopDisk {
     const { bavail, bsize } = statfsSync(this.path);
     for (let bytes = bavail * bsize; bytes >= bsize; bytes = Math.floor(bytes / 2)) {
       try {
-        run("fallocate", "-l", `${bytes}`, join(this.path, `taken-${bytes}`));
+        runSync("fallocate", "-l", `${bytes}`, join(this.path, `taken-${bytes}`));
       } catch {
         // Some of it is needed for the file's own map.
       }
@@ -42,7 +42,7 @@ export class LoopDisk {
   }
 
   free(): void {
-    run("sh", "-c", `rm -f '${this.path}'/taken-*`);
+    runSync("sh", "-c", `rm -f '${this.path}'/taken-*`);
   }
 
   /** The kernel meets an error in the file system, and makes it read-only at once. */
@@ -67,7 +67,7 @@ export class LoopDisk {
   cutPower(): () => Promise<void> {
     const copy = `${this.#image}.cut`;
     writeFileSync(join(this.path, "unsynced"), Buffer.alloc(controlBytes, 1));
-    run("cp", "--sparse=always", "--reflink=auto", this.#image, copy);
+    runSync("cp", "--sparse=always", "--reflink=auto", this.#image, copy);
     return async () => {
       await this.#unmount();
       renameSync(copy, this.#image);
@@ -81,11 +81,11 @@ export class LoopDisk {
   }
 
   close(): void {
-    execFileSync("umount", ["--lazy", this.path], { stdio: "ignore" });
+    runSync("umount", "--lazy", this.path);
   }
 
   #mount(): void {
-    run("mount", "-o", mountOptions, this.#image, this.path);
+    runSync("mount", "-o", mountOptions, this.#image, this.path);
   }
 
   /** The last files of a process that was killed may be closed a moment later. */
@@ -93,7 +93,7 @@ export class LoopDisk {
     let why: unknown;
     const done = await until(10_000, async () => {
       try {
-        run("umount", this.path);
+        runSync("umount", this.path);
         return true;
       } catch (cause) {
         why = cause;
@@ -102,8 +102,4 @@ export class LoopDisk {
     });
     if (done === undefined) throw why;
   }
-}
-
-function run(program: string, ...args: readonly string[]): void {
-  execFileSync(program, args, { stdio: ["ignore", "ignore", "pipe"] });
 }

@@ -3,14 +3,13 @@
  * Experiment: backups are taken from each node under load, and each is restored and compared with what was there.
  */
 
-import { execFile } from "node:child_process";
 import { join } from "node:path";
-import { promisify } from "node:util";
 import { sleep } from "../../../src/base/async/timer.ts";
 import type { Item } from "../../../src/client/api/item.ts";
 import { BalsaClient } from "../../../src/client/balsa-client.ts";
 import { textOf } from "../../../src/client/support/bytes.ts";
 import { binaryPath } from "../../../src/cluster/package-files.ts";
+import { run } from "../../stage/child.ts";
 import { Load, longestGap } from "../../stage/load/load.ts";
 import { keyOf, type LoadReport, now } from "../../stage/load/load-protocol.ts";
 import { type Stage, type StagedNode } from "../../stage/stage.ts";
@@ -65,7 +64,7 @@ export const backup: Experiment = {
 };
 
 async function balsa(...args: readonly string[]): Promise<Readonly<Record<string, unknown>>> {
-  const { stdout } = await promisify(execFile)(process.execPath, [binaryPath(), ...args, "-o", "json"]);
+  const { stdout } = await run(process.execPath, [binaryPath(), ...args, "-o", "json"]);
   return JSON.parse(stdout) as Readonly<Record<string, unknown>>;
 }
 

@@ -4,7 +4,7 @@
  * may make them, through TCP proxies elsewhere.
  */
 
-import { execFileSync } from "node:child_process";
+import { runSync } from "../../stage/child.ts";
 import type { Site, Stage, StagedNode } from "../../stage/stage.ts";
 import { type Direction, PeerNetwork } from "./peer-network.ts";
 
@@ -62,11 +62,11 @@ export class NamespaceNetwork implements Network {
   readonly #hosts = new Map<string, string>();
 
   constructor() {
-    run("mount", "-t", "tmpfs", "tmpfs", "/run");
-    run("ip", "link", "set", "lo", "up");
-    run("ip", "link", "add", "bridge0", "type", "bridge");
-    run("ip", "address", "add", `${subnet}.254/24`, "dev", "bridge0");
-    run("ip", "link", "set", "bridge0", "up");
+    runSync("mount", "-t", "tmpfs", "tmpfs", "/run");
+    runSync("ip", "link", "set", "lo", "up");
+    runSync("ip", "link", "add", "bridge0", "type", "bridge");
+    runSync("ip", "address", "add", `${subnet}.254/24`, "dev", "bridge0");
+    runSync("ip", "link", "set", "bridge0", "up");
   }
 
   async cluster(stage: Stage, count: number): Promise<readonly StagedNode[]> {
@@ -76,12 +76,12 @@ export class NamespaceNetwork implements Network {
   cut(links: readonly Direction[]): void {
     this.heal();
     for (const { from, to } of links) {
-      run("ip", "netns", "exec", to, "nft", `add rule inet balsa door ip saddr ${this.#hosts.get(from)} drop`);
+      runSync("ip", "netns", "exec", to, "nft", `add rule inet balsa door ip saddr ${this.#hosts.get(from)} drop`);
     }
   }
 
   heal(): void {
-    for (const id of this.#hosts.keys()) run("ip", "netns", "exec", id, "nft", "flush chain inet balsa door");
+    for (const id of this.#hosts.keys()) runSync("ip", "netns", "exec", id, "nft", "flush chain inet balsa door");
   }
 
   async close(): Promise<void> {
@@ -91,14 +91,14 @@ export class NamespaceNetwork implements Network {
   #site(id: string): Site {
     const host = `${subnet}.${this.#hosts.size + 1}`;
     this.#hosts.set(id, host);
-    run("ip", "netns", "add", id);
-    run("ip", "link", "add", `to-${id}`, "type", "veth", "peer", "name", "eth0", "netns", id);
-    run("ip", "link", "set", `to-${id}`, "master", "bridge0", "up");
-    run("ip", "-n", id, "address", "add", `${host}/24`, "dev", "eth0");
-    for (const device of ["lo", "eth0"]) run("ip", "-n", id, "link", "set", device, "up");
+    runSync("ip", "netns", "add", id);
+    runSync("ip", "link", "add", `to-${id}`, "type", "veth", "peer", "name", "eth0", "netns", id);
+    runSync("ip", "link", "set", `to-${id}`, "master", "bridge0", "up");
+    runSync("ip", "-n", id, "address", "add", `${host}/24`, "dev", "eth0");
+    for (const device of ["lo", "eth0"]) runSync("ip", "-n", id, "link", "set", device, "up");
     const within = ["ip", "netns", "exec", id];
-    run(...within, "nft", "add table inet balsa");
-    run(...within, "nft", "add chain inet balsa door { type filter hook input priority 0; }");
+    runSync("ip", "netns", "exec", id, "nft", "add table inet balsa");
+    runSync("ip", "netns", "exec", id, "nft", "add chain inet balsa door { type filter hook input priority 0; }");
     return { id, http: `${host}:${httpPort}`, raft: `${host}:${raftPort}`, args: ["--insecure"], within };
   }
 }
@@ -108,14 +108,9 @@ export function canMakeNamespaces(): boolean {
   try {
     const probe =
       "ip link add bridge0 type bridge && ip link add veth0 type veth peer name veth1 && nft add table inet t && mount -t tmpfs t /run";
-    execFileSync("unshare", ["--net", "--mount", "sh", "-c", probe], { stdio: "ignore" });
+    runSync("unshare", "--net", "--mount", "sh", "-c", probe);
     return true;
   } catch {
     return false; // Not root, or one of the tools is missing: proxies do as well.
   }
-}
-
-function run(...command: readonly string[]): void {
-  const [program = "", ...args] = command;
-  execFileSync(program, args, { stdio: ["ignore", "ignore", "pipe"] });
 }

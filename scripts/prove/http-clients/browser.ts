@@ -3,10 +3,10 @@
  * A headless Chromium that loads one page of this process and gives what the page reports.
  */
 
-import { execFile, spawn } from "node:child_process";
+import { spawn } from "node:child_process";
 import { createServer, type Server } from "node:http";
 import { join } from "node:path";
-import { promisify } from "node:util";
+import { run } from "../../stage/child.ts";
 
 const names: readonly string[] = ["chromium", "chromium-browser", "google-chrome"];
 const reportMsMax = 60_000;
@@ -30,7 +30,7 @@ export interface Browser {
 export async function findBrowser(): Promise<Browser | null> {
   for (const program of names) {
     try {
-      const { stdout } = await promisify(execFile)(program, ["--version"]);
+      const { stdout } = await run(program, ["--version"]);
       return { program, title: stdout.trim().split(" ").slice(0, 2).join(" ") };
     } catch {
       // Not under this name.

@@ -3,16 +3,15 @@
  * What curl does with files, by the options that its users take.
  */
 
-import { execFile } from "node:child_process";
 import { readFileSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { promisify } from "node:util";
+import { run } from "../../stage/child.ts";
 import type { Check } from "../experiment.ts";
 
 /** Null when this machine has no curl. */
 export async function curlVersion(): Promise<string | null> {
   try {
-    return (await promisify(execFile)("curl", ["--version"])).stdout.split(" ").slice(0, 2).join(" ");
+    return (await run("curl", ["--version"])).stdout.split(" ").slice(0, 2).join(" ");
   } catch {
     return null;
   }
@@ -53,7 +52,7 @@ interface Answer {
 
 async function curl(...args: readonly string[]): Promise<Answer> {
   const report = ["-sS", "-w", "%{stderr}%{http_code} %{size_download}"];
-  const { stderr } = await promisify(execFile)("curl", [...report, ...args], { encoding: "utf8" });
+  const { stderr } = await run("curl", [...report, ...args]);
   const [status = "", downloaded = ""] = stderr.split(" ");
   return { status, downloaded };
 }

@@ -4,16 +4,15 @@
  * that Balsa supports. The newest ones are used if this Node.js is new enough for them.
  */
 
-import { execFile } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { promisify } from "node:util";
 import axios from "axios";
 import { EventSource } from "eventsource";
 import { EventSource as EventSource4 } from "eventsource-4";
 import got from "got";
 import { messageOf } from "../../../src/base/errors/caught.ts";
+import { run } from "../../stage/child.ts";
 import { axiosLibrary, type ClientLibrary, gotLibrary, nodeFetch } from "./libraries.ts";
 
 /** What is used of an EventSource: the same in all versions. */
@@ -68,7 +67,7 @@ async function installNewest(directory: string): Promise<Newest> {
   writeFileSync(join(directory, "package.json"), '{"private":true,"type":"module"}');
   const wanted = Object.entries(newest).map(([name, version]) => `${name}@${version}`);
   const args = ["install", "--prefix", directory, "--ignore-scripts", "--no-audit", "--no-fund", ...wanted];
-  await promisify(execFile)("npm", args, { cwd: directory, timeout: installMsMax });
+  await run("npm", args, { cwd: directory, timeoutMs: installMsMax });
   const entry = join(directory, "newest.js");
   writeFileSync(entry, 'export { default as got } from "got";\nexport { EventSource } from "eventsource";\n');
   return (await import(pathToFileURL(entry).href)) as Newest;

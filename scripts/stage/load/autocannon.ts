@@ -5,7 +5,7 @@
 
 import { createRequire } from "node:module";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { run } from "../child.ts";
+import { runInGroup } from "../child.ts";
 import { connections, cycleKeys, firstKey, type LoadTool, type Measurement, type Scenario } from "./scenario.ts";
 
 const thisFile = fileURLToPath(import.meta.url);
@@ -13,7 +13,7 @@ const thisFile = fileURLToPath(import.meta.url);
 export const autocannonTool: LoadTool = {
   name: "autocannon",
   async measure(scenario, at, seconds) {
-    const stdout = await run(process.execPath, [thisFile, JSON.stringify({ scenario, at, seconds })]);
+    const stdout = await runInGroup(process.execPath, [thisFile, JSON.stringify({ scenario, at, seconds })]);
     const measured: Measurement = JSON.parse(stdout);
     return measured;
   },

@@ -3,18 +3,16 @@
  * Load by wrk, one thread: the cheapest there is, so that most of the machine is left to what is measured.
  */
 
-import { execFile } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { promisify } from "node:util";
-import { run } from "../child.ts";
+import { Child, runInGroup } from "../child.ts";
 import { connections, cycleKeys, firstKey, type LoadTool, type Measurement, type Scenario } from "./scenario.ts";
 
 /** Null when wrk is not on the path. `directory` holds its scripts. */
 export async function findWrk(directory: string): Promise<LoadTool | null> {
-  const version = await promisify(execFile)("wrk", ["-v"]).catch((cause: { readonly stdout?: string }) => cause);
+  const version = await new Child("wrk", ["-v"]).finish().catch(() => null);
   // It prints its version and exits 1.
-  const found = typeof version.stdout === "string" && version.stdout.startsWith("wrk ");
+  const found = version?.stdout.startsWith("wrk ") === true;
   return found ? { name: "wrk", measure: (scenario, at, seconds) => measure(directory, scenario, at, seconds) } : null;
 }
 
@@ -31,7 +29,7 @@ async function measure(directory: string, scenario: Scenario, at: number, second
     script,
     scenario.origin,
   ];
-  const stdout = await run("wrk", args);
+  const stdout = await runInGroup("wrk", args);
   const [, requests, microseconds, status, socket, p50, p99] =
     /^RESULT (\d+) (\d+) (\d+) (\d+) (\d+) (\d+)$/m.exec(stdout) ?? [];
   if (requests === undefined) throw new Error(`wrk printed no result: ${stdout}`);

@@ -27,17 +27,16 @@ describe("a node's data directory", function () {
 
   /** Runs the program in another process, calls `work` once it has finished its lines, and then kills the process. */
   async function whileRunning(lines: string, work: () => Promise<void>): Promise<void> {
-    const child = startProcess(
+    const { process: child, exited } = startProcess(
       programOf(`const data = process.argv[1]; ${lines}; console.log("up"); process.stdin.resume()`).concat(data),
     );
-    const ended = once(child, "close");
     try {
       const [said] = await Promise.race([once(child.stdout, "data"), once(child.stderr, "data")]);
       expect(String(said)).to.equal("up\n");
       await work();
     } finally {
       child.kill("SIGKILL");
-      await ended;
+      await exited;
     }
   }
 

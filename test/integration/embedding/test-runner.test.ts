@@ -23,8 +23,8 @@ describe("the process of a node", () => {
         ${answersWhileItRuns}
         process.stdin.on("end", () => started.close());
         console.log("started");`;
-      const child = startProcess(programOf(program));
-      const end = endOf(child);
+      const started = startProcess(programOf(program));
+      const [child, end] = [started.process, endOf(started)];
       await Promise.race([once(child.stdout, "data"), end]);
       const runs = await stillRuns(child);
       child.stdin.end();

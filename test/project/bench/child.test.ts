@@ -16,7 +16,8 @@ function isRunning(pid: number): boolean {
 
 describe("a program that is run", () => {
   it("gives what it says", async () => {
-    expect(await run(process.execPath, ["-e", "process.stdout.write('é' + process.cwd())"], "/")).to.equal("é/");
+    const { stdout } = await run(process.execPath, ["-e", "process.stdout.write('é' + process.cwd())"], { cwd: "/" });
+    expect(stdout).to.equal("é/");
   });
 
   it("fails with what it says", async () => {
@@ -35,7 +36,7 @@ describe("a program that is run", () => {
     const script = `
       import { run } from ${module};
       process.on("SIGTERM", () => process.exit(143));
-      run("sh", ["-c", "sleep 600 & echo $! $$ > ${written}; mv ${written} ${told}; wait"]);
+      run("sh", ["-c", "sleep 600 & echo $! $$ > ${written}; mv ${written} ${told}; wait"], { ownGroup: true });
     `;
     const parent = spawn(process.execPath, ["--input-type=module", "-e", script], { stdio: "inherit" });
     try {

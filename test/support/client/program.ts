@@ -3,26 +3,21 @@
  * Small programs that use the client in a process of their own: what keeps one running, and what ends it.
  */
 
-import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
+import { type ChildProcessWithoutNullStreams } from "node:child_process";
+import { Child, type ChildExit } from "../../../scripts/stage/child.ts";
 
 /** A program that a failed test leaves behind is ended then. */
 const endMsMax = 30_000;
-
-export interface ProgramEnd {
-  readonly code: number | null;
-  readonly stdout: string;
-  readonly stderr: string;
-}
 
 export interface Program {
   readonly child: ChildProcessWithoutNullStreams;
   /** What it has printed so far. */
   printed(): string;
-  readonly end: Promise<ProgramEnd>;
+  readonly end: Promise<ChildExit>;
 }
 
 /** Runs a program to its end; see `startProgram`. */
-export async function runProgram(endpoint: string, body: string): Promise<ProgramEnd> {
+export async function runProgram(endpoint: string, body: string): Promise<ChildExit> {
   return await startProgram(endpoint, body).end;
 }
 
@@ -33,16 +28,6 @@ export function startProgram(endpoint: string, body: string): Program {
 import { BalsaClient } from ${JSON.stringify(entry.href)};
 const client = new BalsaClient({ endpoints: [${JSON.stringify(endpoint)}], timeoutMs: 5000 });
 ${body}`;
-  const child = spawn(process.execPath, ["--input-type=module", "-e", source], { timeout: endMsMax });
-  let [stdout, stderr] = ["", ""];
-  child.stdout.on("data", (chunk: Buffer) => {
-    stdout += chunk.toString();
-  });
-  child.stderr.on("data", (chunk: Buffer) => {
-    stderr += chunk.toString();
-  });
-  const end = new Promise<ProgramEnd>((resolve) => {
-    child.on("close", (code) => resolve({ code, stdout, stderr }));
-  });
-  return { child, printed: () => stdout, end };
+  const child = new Child(process.execPath, ["--input-type=module", "-e", source], { timeoutMs: endMsMax });
+  return { child: child.process, printed: () => String(child.output("stdout")), end: child.exited };
 }

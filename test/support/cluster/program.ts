@@ -3,8 +3,7 @@
  * A program of a few lines that uses the library, in a process of its own.
  */
 
-import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
-import { once } from "node:events";
+import { Child } from "../../../scripts/stage/child.ts";
 
 const endMsMax = 60_000;
 const library = new URL("../../../src/cluster/index.js", import.meta.url).href;
@@ -24,22 +23,15 @@ export interface Outcome {
 /** Resolves when the process has ended. */
 export async function outcomeOf(args: readonly string[]): Promise<Outcome> {
   const child = startProcess(args);
-  child.stdin.end();
+  child.process.stdin.end();
   return await endOf(child);
 }
 
-export function startProcess(args: readonly string[]): ChildProcessWithoutNullStreams {
-  return spawn(process.execPath, args, { timeout: endMsMax, killSignal: "SIGKILL" });
+export function startProcess(args: readonly string[]): Child {
+  return new Child(process.execPath, args, { timeoutMs: endMsMax });
 }
 
-/** Call it as soon as the process is started. */
-export async function endOf(child: ChildProcessWithoutNullStreams): Promise<Outcome> {
-  let output = "";
-  for (const stream of [child.stdout, child.stderr]) {
-    stream.on("data", (chunk: Buffer) => {
-      output += chunk.toString();
-    });
-  }
-  const [code] = await once(child, "close");
-  return { code, output };
+export async function endOf(child: Child): Promise<Outcome> {
+  const { code } = await child.exited;
+  return { code, output: String(child.output("both")) };
 }

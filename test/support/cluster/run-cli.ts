@@ -3,8 +3,8 @@
  * Runs the real binary and waits for its end.
  */
 
-import { spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
+import { Child } from "../../../scripts/stage/child.ts";
 
 const binary = fileURLToPath(new URL("../../../src/cli/main.js", import.meta.url));
 const endMsMax = 15_000;
@@ -28,26 +28,19 @@ export interface CliOptions {
 }
 
 /** The environment is this process's without its own `BALSA_` variables. */
-export function runCli(args: readonly string[], options: CliOptions = {}): Promise<CliEnd> {
+export async function runCli(args: readonly string[], options: CliOptions = {}): Promise<CliEnd> {
   const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith("BALSA_"));
   const env = { ...Object.fromEntries(inherited), ...options.env };
-  const child = spawn(process.execPath, [binary, ...args], { env, timeout: endMsMax, killSignal: "SIGKILL" });
-  const stdout: Buffer[] = [];
-  let stderr = "";
+  const child = new Child(process.execPath, [binary, ...args], { env, timeoutMs: endMsMax });
   let bytes = 0;
-  child.stdout.on("data", (chunk: Buffer) => {
-    stdout.push(chunk);
+  child.process.stdout.on("data", (chunk: Buffer) => {
     bytes += chunk.byteLength;
-    options.onOutput?.(Buffer.concat(stdout).toString());
-    if (bytes >= (options.interruptAfterBytes ?? Number.POSITIVE_INFINITY)) child.kill("SIGINT");
+    options.onOutput?.(String(child.output("stdout")));
+    if (bytes >= (options.interruptAfterBytes ?? Number.POSITIVE_INFINITY)) child.process.kill("SIGINT");
   });
-  child.stderr.setEncoding("utf8").on("data", (text: string) => {
-    stderr += text;
-    if (options.interruptAfterErrors?.test(stderr) === true) child.kill("SIGINT");
+  child.process.stderr.on("data", () => {
+    if (options.interruptAfterErrors?.test(String(child.output("stderr"))) === true) child.process.kill("SIGINT");
   });
-  child.stdin.end(options.stdin ?? new Uint8Array());
-  return new Promise((resolve, reject) => {
-    child.on("error", reject);
-    child.on("close", (code) => resolve({ code, stdout: Buffer.concat(stdout), stderr }));
-  });
+  const { code, stderr } = await child.finish(options.stdin);
+  return { code, stdout: child.output("stdout"), stderr };
 }

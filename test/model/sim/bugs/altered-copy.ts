@@ -4,7 +4,6 @@
  * built for use is never touched.
  */
 
-import { execFile } from "node:child_process";
 import {
   cpSync,
   type Dirent,
@@ -20,6 +19,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { Child } from "../../../../scripts/stage/child.ts";
 
 const root = fileURLToPath(new URL("../../../../../", import.meta.url));
 /** Beside the files of the root itself. Some tests hold sources and pages against each other. */
@@ -63,15 +63,14 @@ export class AlteredCopy {
   }
 
   /** Runs a script of the copy in a process of its own, which sees nobody else's temporary files. */
-  run(script: string, options: readonly string[], wallMsMax: number): Promise<Ended> {
-    return new Promise((resolve) => {
-      const env = { ...process.env, TMPDIR: this.#temporary };
-      const limits = { timeout: Math.ceil(wallMsMax), killSignal: "SIGKILL", maxBuffer: 2 ** 26 } as const;
-      const settings = { cwd: this.directory, env, ...limits };
-      const child = execFile(process.execPath, [script, ...options], settings, (_, stdout, stderr) => {
-        resolve({ code: child.exitCode, output: stdout + stderr });
-      });
-    });
+  async run(script: string, options: readonly string[], wallMsMax: number): Promise<Ended> {
+    const settings = {
+      cwd: this.directory,
+      env: { ...process.env, TMPDIR: this.#temporary },
+      timeoutMs: Math.ceil(wallMsMax),
+    };
+    const { code, stdout, stderr } = await new Child(process.execPath, [script, ...options], settings).finish();
+    return { code, output: stdout + stderr };
   }
 
   get #temporary(): string {
