@@ -8,7 +8,6 @@ import { adoptLatch, TerminationLatch } from "../../base/async/termination-latch
 import { Edge, type MessageForms, plainForms } from "./channel.ts";
 import type { ActorContext, ActorName, LogFields, RunningActor, StartActor, Supervisor } from "./context.ts";
 import { watchEventLoop } from "./loop-delay.ts";
-import { returnMemory } from "./return-memory.ts";
 import { Board } from "./shared-counters.ts";
 import {
   exposeOn,
@@ -24,8 +23,6 @@ import {
 export function runActor<Config>(start: StartActor<Config>, forms: MessageForms = plainForms): void {
   const data = workerData as ThreadData;
   adoptLatch(new TerminationLatch(data.latch));
-  // Under a load, no collection that could wait makes a heartbeat wait.
-  returnMemory(data.name === "raft");
   const board = new Board(data.board);
   const fail = (cause: unknown): void => endThread(data, cause);
   process.on("uncaughtException", fail);
