@@ -1,6 +1,6 @@
 /**
  * @module
- * The rows that were written or read last, copied one behind the other into a ring of bytes: the newest takes the place of
+ * The rows that were written last, copied one behind the other into a ring of bytes: the newest takes the place of
  * the oldest. A table says where the row of a key stands; of keys that share all their places in it, the last ones are found.
  *
  * Bytes and numbers only: ten thousand small objects that live for seconds would cost the garbage collector more than they save.
@@ -25,8 +25,6 @@ export class RecentRows {
   readonly #hashes: Int32Array;
   /** Where the next one begins, counted the same way. */
   #end = 0;
-  /** Entries that begin before this are forgotten. */
-  #start = 0;
 
   /** `bytes` of memory, a power of two, from 8 KiB on. */
   constructor(bytes: number) {
@@ -38,7 +36,7 @@ export class RecentRows {
   /** A copy of the row; undefined when it is not, or not any more, in here. `hash` is the key's. */
   get(key: Uint8Array, hash: number): Uint8Array | undefined {
     const place = this.#places[this.#slotOf(hash)] ?? -1;
-    if (place < this.#start || this.#end - place > this.#ring.length) return undefined;
+    if (place < 0 || this.#end - place > this.#ring.length) return undefined;
     const ring = this.#ring;
     const at = place % ring.length;
     const keyBytes = read16(ring, at);
@@ -70,10 +68,6 @@ export class RecentRows {
     this.#places[slot] = this.#end;
     this.#hashes[slot] = hash;
     this.#end += bytes;
-  }
-
-  clear(): void {
-    this.#start = this.#end;
   }
 
   /** Where a key of that hash stands; when none does, the one of its places whose entry is the oldest. */

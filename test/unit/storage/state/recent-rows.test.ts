@@ -39,15 +39,6 @@ describe("the rows that were written last", () => {
     expect(get(rows, "ka")).to.equal("");
   });
 
-  it("are all forgotten at once, and new ones are kept again", () => {
-    const rows = new RecentRows(ringBytes);
-    set(rows, "ka", "1");
-    set(rows, "kb", "1");
-    rows.clear();
-    set(rows, "kb", "2");
-    expect([get(rows, "ka"), get(rows, "kb")]).to.deep.equal([undefined, "2"]);
-  });
-
   it("are told apart when their hashes are the same", () => {
     const rows = new RecentRows(ringBytes);
     rows.set(bytes("ka"), 7, bytes("1"));
