@@ -8,13 +8,7 @@ import { crc32 } from "node:zlib";
 import { ingressDefaults } from "../../../src/actors/ingress/limits.ts";
 import type { IngressRequest, Outcome } from "../../../src/actors/ingress/request.ts";
 import { createIngress, type Ingress, type IngressInput } from "../../../src/actors/ingress/step.ts";
-import {
-  createLogActor,
-  type LogActor,
-  type LogInput,
-  logActorOptions,
-  turn as turnLog,
-} from "../../../src/actors/log/log-actor.ts";
+import { createLogActor, type LogActor, type LogInput, logActorOptions } from "../../../src/actors/log/log-actor.ts";
 import type { RaftConfig } from "../../../src/actors/protocol/config.ts";
 import type { MemberHealth, SpaceChanged, StateMismatch } from "../../../src/actors/protocol/ingress-raft.ts";
 import type { RaftActorEffects, RaftActorInput } from "../../../src/actors/raft/input.ts";
@@ -34,6 +28,7 @@ import { RowStateView } from "../../../src/storage/state/level-state-view.ts";
 import { MemoryStateStorage } from "../../../src/storage/state/memory-state-storage.ts";
 import type { MemoryLogFiles } from "../../unit/storage/log/memory-log-files.ts";
 import { NumberedTicket, numberOf } from "../numbered-tickets.ts";
+import { stepLog, Wiring } from "./wiring.ts";
 
 const endless = Number.POSITIVE_INFINITY;
 
@@ -70,6 +65,15 @@ export class SteppedNode {
   readonly #ingress: Ingress;
   readonly #view: RowStateView;
   readonly #mailboxes: { raft: RaftActorInput[]; log: LogInput[]; store: StoreInput[]; ingress: IngressInput[] };
+  readonly #wiring = new Wiring(
+    {
+      raft: (input) => this.#mailboxes.raft.push(input),
+      log: (input) => this.#mailboxes.log.push(input),
+      store: (input) => this.#mailboxes.store.push(input),
+      ingress: (input) => this.#mailboxes.ingress.push(input),
+    },
+    (deliver) => (messages) => deliver(decode(encode(messages)) as typeof messages),
+  );
   #nowMs = 0;
   #lastRequestId = 0;
 
@@ -218,7 +222,7 @@ export class SteppedNode {
     if (raft.length + log.length + store.length + ingress.length === 0) return false;
     if (ingress.length > 0) this.#stepIngress();
     if (raft.length > 0) this.#stepRaft();
-    if (log.length > 0) await this.#stepLog();
+    if (log.length > 0) await stepLog(this.#log, this.#logStore, log, this.#wiring);
     if (store.length > 0) await this.#stepStore();
     return true;
   }
@@ -227,8 +231,7 @@ export class SteppedNode {
     const { appliedIndex, revision } = this.#store.meta;
     const inputs = this.#mailboxes.ingress.splice(0);
     const effects = this.#ingress.turn(inputs, { nowMs: this.#nowMs, appliedIndex, revision });
-    for (const message of acrossThreads(effects.toRaft)) this.#mailboxes.raft.push({ kind: "fromIngress", message });
-    for (const message of acrossThreads(effects.toStore)) this.#mailboxes.store.push({ kind: "ingress", message });
+    this.#wiring.fromIngress(effects);
     for (const { ticket, outcome } of effects.answers) this.answers.set(numberOf(ticket), outcome);
     if (effects.openView === null) return;
     this.#mailboxes.ingress.push({ kind: "viewOpened", generation: effects.openView.generation });
@@ -243,33 +246,15 @@ export class SteppedNode {
       stateAwaited: this.#ingress.awaitsState,
       leases: this.#store.meta.leases,
     });
-    for (const message of acrossThreads(effects.toLog)) this.#mailboxes.log.push({ kind: "received", message });
-    for (const message of acrossThreads(effects.toStore)) this.#mailboxes.store.push({ kind: "raft", message });
-    const toIngress = acrossThreads(effects.toIngress);
-    if (toIngress.length > 0) this.#mailboxes.ingress.push({ kind: "raft", messages: toIngress });
-    for (const { message, entries } of effects.toPeers) {
-      this.#send(message.to, { kind: "core", message, entries });
-    }
-    for (const { to, message } of effects.serviceToPeers) {
-      this.#send(to, { kind: "service", message });
-    }
+    this.#wiring.fromRaft(effects, () => {
+      for (const { message, entries } of effects.toPeers) this.#send(message.to, { kind: "core", message, entries });
+      for (const { to, message } of effects.serviceToPeers) this.#send(to, { kind: "service", message });
+    });
   }
 
   #send(to: string, message: PeerMessage): void {
     const { levelMax } = this.#raft.config.options;
     this.sent.push({ from: this.id, incarnation: this.incarnation, levelMax, to, message });
-  }
-
-  async #stepLog(): Promise<void> {
-    const { reads, write, replies } = turnLog(this.#log, this.#mailboxes.log.splice(0));
-    for (const message of acrossThreads(replies)) this.#mailboxes.raft.push({ kind: "fromLog", message });
-    for (const range of reads) {
-      const entries = await this.#logStore.read(range);
-      this.#mailboxes.log.push({ kind: "entriesRead", from: range.from, entries });
-    }
-    if (write === null) return;
-    const { bytes } = await this.#logStore.write(write);
-    this.#mailboxes.log.push({ kind: "written", bytes });
   }
 
   async #stepStore(): Promise<void> {
@@ -278,13 +263,8 @@ export class SteppedNode {
       await this.#storage.write(effects.write.rows);
       this.#mailboxes.store.push({ kind: "written" });
     }
-    for (const message of acrossThreads(effects.toRaft)) this.#mailboxes.raft.push({ kind: "fromStore", message });
+    this.#wiring.storeToRaft(effects.toRaft);
     const progress = effects.progress !== null && this.#ingress.awaitsState ? [effects.progress] : [];
-    const toIngress = acrossThreads([...effects.toIngress, ...progress]);
-    if (toIngress.length > 0) this.#mailboxes.ingress.push({ kind: "store", messages: toIngress });
+    this.#wiring.storeToIngress([...effects.toIngress, ...progress]);
   }
-}
-
-function acrossThreads<Message>(messages: readonly Message[]): readonly Message[] {
-  return messages.length === 0 ? [] : (decode(encode(messages)) as readonly Message[]);
 }

@@ -4,13 +4,7 @@
  * snapshot, in term 1, as one of three voters.
  */
 
-import {
-  createLogActor,
-  type LogActor,
-  type LogInput,
-  logActorOptions,
-  turn,
-} from "../../../src/actors/log/log-actor.ts";
+import { createLogActor, type LogActor, type LogInput, logActorOptions } from "../../../src/actors/log/log-actor.ts";
 import type { RaftConfig } from "../../../src/actors/protocol/config.ts";
 import type { RaftToIngress } from "../../../src/actors/protocol/ingress-raft.ts";
 import type { RaftToStore } from "../../../src/actors/protocol/raft-store.ts";
@@ -25,6 +19,7 @@ import { SegmentLog } from "../../../src/storage/log/segments/segment-log.ts";
 import { MemoryLogFiles } from "../../unit/storage/log/memory-log-files.ts";
 import { configurationOf, noneCommitted } from "../core-node.ts";
 import { configOf } from "./stepped-cluster.ts";
+import { stepLog, Wiring } from "./wiring.ts";
 
 export const configuration: SnapshotMetadata["configuration"] = configurationOf(["n1", "n2", "n3"]);
 
@@ -50,6 +45,17 @@ export class SteppedRaft {
   logAllowanceBytes = 0;
   readonly #log: LogActor;
   readonly #storage: SegmentLog;
+  readonly #raftInputs: RaftActorInput[] = [];
+  readonly #logInputs: LogInput[] = [];
+  readonly #wiring = new Wiring(
+    {
+      raft: (input) => this.#raftInputs.push(input),
+      log: (input) => this.#logInputs.push(input),
+      store: (input) => input.kind === "raft" && this.toStore.push(input.message),
+      ingress: (input) => input.kind === "raft" && this.toIngress.push(input.messages),
+    },
+    (deliver) => deliver,
+  );
   #nowMs = 0;
 
   private constructor(files: MemoryLogFiles, storage: SegmentLog, log: LogActor, config: Partial<RaftConfig>) {
@@ -102,13 +108,14 @@ export class SteppedRaft {
         stateAwaited: this.stateAwaited,
         leases: 0,
       });
-      this.toStore.push(...effects.toStore);
-      if (effects.toIngress.length > 0) this.toIngress.push(effects.toIngress);
-      this.toPeers.push(...effects.toPeers.map(({ message }) => message));
-      this.serviceToPeers.push(...effects.serviceToPeers);
-      this.sendSnapshots.push(...effects.sendSnapshots);
+      this.#wiring.fromRaft(effects, () => {
+        this.toPeers.push(...effects.toPeers.map(({ message }) => message));
+        this.serviceToPeers.push(...effects.serviceToPeers);
+        this.sendSnapshots.push(...effects.sendSnapshots);
+      });
       if (effects.beginsDeferral) this.deferralsBegun += 1;
-      waiting = await this.#write(effects);
+      while (this.#logInputs.length > 0) await stepLog(this.#log, this.#storage, this.#logInputs, this.#wiring);
+      waiting = this.#raftInputs.splice(0);
     }
   }
 
@@ -142,17 +149,6 @@ export class SteppedRaft {
       voteGranted: true,
     });
     if (this.core.role !== "leader") throw new Error("n1 was not elected");
-  }
-
-  async #write(effects: RaftActorEffects): Promise<RaftActorInput[]> {
-    const answers: RaftActorInput[] = [];
-    let inputs: LogInput[] = effects.toLog.map((message) => ({ kind: "received", message }));
-    while (inputs.length > 0) {
-      const { replies, write } = turn(this.#log, inputs);
-      for (const message of replies) answers.push({ kind: "fromLog", message });
-      inputs = write === null ? [] : [{ kind: "written", bytes: (await this.#storage.write(write)).bytes }];
-    }
-    return answers;
   }
 }
 

@@ -99,7 +99,6 @@ export class SimulatedEdge<Message> {
 
   /** One frame, encoded and decoded as between threads. */
   send(messages: readonly Message[]): void {
-    if (messages.length === 0) return;
     const frame = encodePooled(messages);
     const usual = 10 + this.#random.below(40);
     const delay = this.#world.hits("slowEdges") ? this.#random.logUniform(100, 300_000) : usual;

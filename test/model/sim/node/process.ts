@@ -8,10 +8,6 @@ import { ingressDefaults } from "../../../../src/actors/ingress/limits.ts";
 import type { Outcome } from "../../../../src/actors/ingress/request.ts";
 import { createIngress, type Ingress, type IngressInput } from "../../../../src/actors/ingress/step.ts";
 import type { RaftConfig } from "../../../../src/actors/protocol/config.ts";
-import type { IngressToRaft, RaftToIngress } from "../../../../src/actors/protocol/ingress-raft.ts";
-import type { LogToRaft, RaftToLog } from "../../../../src/actors/protocol/raft-log.ts";
-import type { RaftToStore, StoreToRaft } from "../../../../src/actors/protocol/raft-store.ts";
-import type { IngressToStore, StoreToIngress } from "../../../../src/actors/protocol/store-ingress.ts";
 import { deferralMs, type RaftActorEffects, type RaftActorInput } from "../../../../src/actors/raft/input.ts";
 import { SnapshotTraffic } from "../../../../src/actors/raft/snapshot-traffic.ts";
 import { createRaftActor, type RaftActorState } from "../../../../src/actors/raft/state.ts";
@@ -20,6 +16,7 @@ import { turn as turnRaft } from "../../../../src/actors/raft/step/step.ts";
 import { RowStateView } from "../../../../src/storage/state/level-state-view.ts";
 import { PendingRows } from "../../../../src/storage/state/pending-rows.ts";
 import type { RedoBatch } from "../../../../src/storage/state/redo-file.ts";
+import { Wiring } from "../../../support/actors/wiring.ts";
 import { numberOf } from "../../../support/numbered-tickets.ts";
 import { momentOf } from "../moment.ts";
 import type { Random } from "../random.ts";
@@ -77,16 +74,7 @@ export class SimulatedProcess implements Life {
   readonly #world: World;
   readonly #random: Random;
   readonly #surroundings: Surroundings;
-  readonly #edges: {
-    readonly toLog: SimulatedEdge<RaftToLog>;
-    readonly toStore: SimulatedEdge<RaftToStore>;
-    readonly toIngress: SimulatedEdge<RaftToIngress>;
-    readonly fromLog: SimulatedEdge<LogToRaft>;
-    readonly fromStore: SimulatedEdge<StoreToRaft>;
-    readonly fromIngress: SimulatedEdge<IngressToRaft>;
-    readonly storeToIngress: SimulatedEdge<StoreToIngress>;
-    readonly ingressToStore: SimulatedEdge<IngressToStore>;
-  };
+  readonly #wiring: Wiring;
   #seenApplied = { appliedIndex: 0, revision: 0, sinceUs: 0 };
 
   constructor(world: World, machine: Machine, config: RaftConfig, origin: number, surroundings: Surroundings) {
@@ -111,8 +99,8 @@ export class SimulatedProcess implements Life {
     const fail = (cause: unknown): void => this.fail(cause);
     this.raftMailbox = new Mailbox(world, random, this, (inputs) => this.#turnRaft(inputs));
     this.ingressMailbox = new Mailbox(world, random, this, (inputs) => this.#turnIngress(inputs));
-    const edges = this.#makeEdges(random);
-    this.#edges = edges;
+    const wiring = this.#wire(random);
+    this.#wiring = wiring;
     this.log = new LogPart({
       world,
       life: this,
@@ -120,7 +108,7 @@ export class SimulatedProcess implements Life {
       files: machine.log,
       slots: machine.slots,
       witness: machine.witness,
-      reply: (messages) => edges.fromLog.send(messages),
+      reply: wiring.logToRaft,
       fail,
     });
     this.store = new StorePart({
@@ -131,13 +119,13 @@ export class SimulatedProcess implements Life {
       disk: machine.disk,
       states: machine.states,
       nowMs: () => machine.nowMs(),
-      toRaft: (messages) => edges.fromStore.send(messages),
-      toIngress: (messages) => edges.storeToIngress.send(messages),
+      toRaft: wiring.storeToRaft,
+      toIngress: wiring.storeToIngress,
       onApplied: (meta) => surroundings.onApplied(this, meta),
       onInstalled: (meta, rows) => surroundings.onInstalled(this, meta, rows),
       fail,
     });
-    this.snapshots = new SnapshotTraffic((message) => edges.toStore.send([message]));
+    this.snapshots = new SnapshotTraffic((message) => wiring.raftToStore([message]));
   }
 
   start(): void {
@@ -175,37 +163,28 @@ export class SimulatedProcess implements Life {
     schedule.after(this.#random.below(intervalMs * 1000), next);
   }
 
-  #makeEdges(random: Random) {
-    const world = this.#world;
-    const edge = <Message>(deliver: (messages: readonly Message[]) => void): SimulatedEdge<Message> =>
-      new SimulatedEdge(world, random, this, deliver);
-    return {
-      toLog: edge<RaftToLog>((messages) => {
-        for (const message of messages) this.log.mailbox.push({ kind: "received", message });
-      }),
-      toStore: edge<RaftToStore>((messages) => this.store.fromRaft(messages)),
-      toIngress: edge<RaftToIngress>((messages) => this.ingressMailbox.push({ kind: "raft", messages })),
-      fromLog: edge<LogToRaft>((messages) => {
-        for (const message of messages)
-          this.raftMailbox.push({ kind: "fromLog", message }, mayWait(this.raft, message));
-      }),
-      fromStore: edge<StoreToRaft>((messages) => this.#hearStore(messages)),
-      fromIngress: edge<IngressToRaft>((messages) => {
-        for (const message of messages) this.raftMailbox.push({ kind: "fromIngress", message });
-      }),
-      storeToIngress: edge<StoreToIngress>((messages) => this.ingressMailbox.push({ kind: "store", messages })),
-      ingressToStore: edge<IngressToStore>((messages) => this.store.fromIngress(messages)),
-    };
+  #wire(random: Random): Wiring {
+    return new Wiring(
+      {
+        raft: (input) => this.#deliverToRaft(input),
+        log: (input) => this.log.mailbox.push(input),
+        store: (input) => this.store.mailbox.push(input),
+        ingress: (input) => this.ingressMailbox.push(input),
+      },
+      (deliver) => {
+        const channel = new SimulatedEdge(this.#world, random, this, deliver);
+        return (messages) => channel.send(messages);
+      },
+    );
   }
 
-  #hearStore(messages: readonly StoreToRaft[]): void {
-    for (const message of messages) {
-      if (message.kind === "snapshotChunk" || message.kind === "snapshotChunkStored") {
-        this.#world.touch();
-        this.snapshots.settle(message);
-      } else {
-        this.raftMailbox.push({ kind: "fromStore", message });
-      }
+  #deliverToRaft(input: RaftActorInput): void {
+    const fromStore = input.kind === "fromStore" ? input.message : undefined;
+    if (fromStore?.kind === "snapshotChunk" || fromStore?.kind === "snapshotChunkStored") {
+      this.#world.touch();
+      this.snapshots.settle(fromStore);
+    } else {
+      this.raftMailbox.push(input, input.kind === "fromLog" && mayWait(this.raft, input.message));
     }
   }
 
@@ -221,10 +200,7 @@ export class SimulatedProcess implements Life {
       leases: board.get("leases"),
     });
     this.#surroundings.afterRaftTurn(this, effects);
-    this.#edges.toLog.send(effects.toLog);
-    this.#surroundings.carry(this, effects);
-    this.#edges.toStore.send(effects.toStore);
-    this.#edges.toIngress.send(effects.toIngress);
+    this.#wiring.fromRaft(effects, () => this.#surroundings.carry(this, effects));
     if (!effects.beginsDeferral) return;
     this.#world.schedule.after(deferralMs * 1000, () => {
       if (this.isAlive) this.raftMailbox.push({ kind: "deferralOver" });
@@ -235,8 +211,7 @@ export class SimulatedProcess implements Life {
     const { appliedIndex, revision } = this.#seen();
     const effects = this.ingress.turn(inputs, { nowMs: this.machine.nowMs(), appliedIndex, revision });
     this.#showAwaiting(appliedIndex);
-    this.#edges.fromIngress.send(effects.toRaft);
-    this.#edges.ingressToStore.send(effects.toStore);
+    this.#wiring.fromIngress(effects);
     for (const { ticket, outcome } of effects.answers) this.#surroundings.answer(this, numberOf(ticket), outcome);
     if (effects.openView !== null) this.#openView(effects.openView.generation);
     this.#wakeIngressAt(this.ingress.wakeAtMs);

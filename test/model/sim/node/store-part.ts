@@ -4,7 +4,7 @@
  */
 
 import type { RaftToStore, StoreToRaft } from "../../../../src/actors/protocol/raft-store.ts";
-import type { IngressToStore, StoreToIngress } from "../../../../src/actors/protocol/store-ingress.ts";
+import type { StoreToIngress } from "../../../../src/actors/protocol/store-ingress.ts";
 import { Board, createBoardMemory } from "../../../../src/actors/runtime/shared-counters.ts";
 import { carryOut, type StoreHands } from "../../../../src/actors/store/carry-out.ts";
 import type { Generation, StoreInput, StoreTask } from "../../../../src/actors/store/input.ts";
@@ -93,14 +93,6 @@ export class StorePart {
 
   rows(generation: number): StateRows {
     return this.#options.states.rows(generation);
-  }
-
-  fromRaft(messages: readonly RaftToStore[]): void {
-    for (const message of messages) this.mailbox.push({ kind: "raft", message });
-  }
-
-  fromIngress(messages: readonly IngressToStore[]): void {
-    for (const message of messages) this.mailbox.push({ kind: "ingress", message });
   }
 
   #turn(inputs: readonly StoreInput[]): void {
