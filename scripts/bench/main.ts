@@ -3,6 +3,7 @@
  * `npm run bench`: how fast three nodes are, beside yardsticks or against another build of them.
  */
 
+import { messageOf } from "../../src/base/errors/caught.ts";
 import { benchAgainst } from "./against.ts";
 import { benchBeside } from "./beside.ts";
 import { benchClosed } from "./closed.ts";
@@ -19,7 +20,7 @@ async function bench(args: readonly string[]): Promise<number> {
   try {
     options = parseOptions(args);
   } catch (cause) {
-    process.stderr.write(`${cause instanceof Error ? cause.message : String(cause)}\n${usage}`);
+    process.stderr.write(`${messageOf(cause)}\n${usage}`);
     return 2;
   }
   if (options === "growth") return (await benchGrowth()) ? 0 : 1;

@@ -16,6 +16,7 @@
  * Other fields are for the reader of the file, as `node`, `revision` and `modRevision`.
  */
 
+import { messageOf } from "../../src/base/errors/caught.ts";
 import type { Action, History, Operation, Value } from "./operation.ts";
 import { HistoryError, type Line, linesOf } from "./text-lines.ts";
 
@@ -99,7 +100,7 @@ class Fields {
     try {
       parsed = JSON.parse(line.text);
     } catch (cause) {
-      throw new HistoryError(line.number, `not JSON: ${cause instanceof Error ? cause.message : String(cause)}`);
+      throw new HistoryError(line.number, `not JSON: ${messageOf(cause)}`);
     }
     if (typeof parsed !== "object" || parsed === null || Array.isArray(parsed)) {
       throw new HistoryError(line.number, "not a JSON object");

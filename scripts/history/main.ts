@@ -5,6 +5,7 @@
  */
 
 import { pathToFileURL } from "node:url";
+import { messageOf } from "../../src/base/errors/caught.ts";
 import { explain } from "./explain.ts";
 import { checkHistoryFile } from "./history-file.ts";
 
@@ -31,7 +32,7 @@ function checkOne(path: string): 0 | 1 | 2 {
     if (report.verdict === "undecided") return 2;
     return report.verdict === "linearizable" ? 0 : 1;
   } catch (cause) {
-    process.stderr.write(`${path}: ${cause instanceof Error ? cause.message : String(cause)}\n`);
+    process.stderr.write(`${path}: ${messageOf(cause)}\n`);
     return 2;
   }
 }

@@ -5,7 +5,7 @@
 
 import type { Verdict } from "../stage/load/load-protocol.ts";
 import type { Stage } from "../stage/stage.ts";
-import { formatCount } from "../stage/table.ts";
+import { formatCount, formatMs } from "../stage/table.ts";
 
 /** One thing that the claim says, and whether it was seen. */
 export interface Check {
@@ -30,6 +30,15 @@ export interface Experiment {
   /** What it does, in a sentence or two. */
   readonly does: string;
   run(stage: Stage, options: RunOptions): Promise<readonly Check[]>;
+}
+
+export function check(what: string, wanted: string, measured: string, holds: boolean): Check {
+  return { what, wanted, measured, holds };
+}
+
+/** Checks that a duration is at most `msMax`. */
+export function withinMs(what: string, msMax: number, measuredMs: number): Check {
+  return check(what, `<= ${formatMs(msMax)}`, formatMs(measuredMs), measuredMs <= msMax);
 }
 
 /** Nothing acknowledged may be missing, on any node. */

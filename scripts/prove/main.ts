@@ -4,6 +4,7 @@
  */
 
 import { pathToFileURL } from "node:url";
+import { messageOf } from "../../src/base/errors/caught.ts";
 import { describeMachine, doubtAfter, MachineLoad } from "../stage/machine-load.ts";
 import { narrated, type Say } from "../stage/narrator.ts";
 import { Stage } from "../stage/stage.ts";
@@ -119,7 +120,7 @@ async function run(experiment: Experiment, options: RunOptions, say: Say): Promi
   try {
     return await experiment.run(stage, options);
   } catch (cause) {
-    const why = cause instanceof Error ? cause.message : String(cause);
+    const why = messageOf(cause);
     return [{ what: "the experiment runs to its end", wanted: "yes", measured: why, holds: false }];
   } finally {
     await stage.close();

@@ -5,7 +5,7 @@
 
 import { readFileSync } from "node:fs";
 import { availableParallelism, cpus } from "node:os";
-import { sleep as pause } from "../../src/base/async/timer.ts";
+import { sleep } from "../../src/base/async/timer.ts";
 
 /** Others may take this share of the processors before figures are in doubt. */
 const quietShareMax = 0.1;
@@ -38,7 +38,7 @@ export class MachineLoad {
 /** Looks for a second, before anything is started. */
 export async function describeMachine(): Promise<string> {
   const load = new MachineLoad();
-  await pause(lookMs);
+  await sleep(lookMs);
   const share = load.othersShare();
   const busy = Number.isNaN(share) ? "load not known on this system" : `${percent(share)} busy with other programs`;
   return `machine: ${availableParallelism()} processors, Node.js ${process.version}, ${busy}${doubt(share)}`;

@@ -231,6 +231,12 @@ export async function leaderOf(nodes: readonly StagedNode[], withinMs = 15_000):
   return found;
 }
 
+/** The highest term that any of the nodes reports. */
+export async function newestTerm(nodes: readonly StagedNode[]): Promise<number> {
+  const views = await Promise.all(nodes.map((node) => node.status()));
+  return Math.max(...views.map((view) => view?.term ?? 0));
+}
+
 /** Asks every 10 ms until the answer is something; undefined when it never is. */
 export async function until<T>(withinMs: number, ask: () => Promise<T | undefined>): Promise<T | undefined> {
   const deadline = performance.now() + withinMs;

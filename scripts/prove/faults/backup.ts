@@ -15,6 +15,7 @@ import { keyOf, type LoadReport, now } from "../../stage/load/load-protocol.ts";
 import { type Stage, type StagedNode } from "../../stage/stage.ts";
 import { formatCount, formatMs } from "../../stage/table.ts";
 import type { Check, Experiment, RunOptions } from "../experiment.ts";
+import { withinMs } from "../experiment.ts";
 
 const defaultKeys = 100_000;
 const keysAtOnce = 5_000;
@@ -120,12 +121,7 @@ function duringChecks(backups: readonly Backup[], report: LoadReport, changes: n
       measured: `${formatCount(report.writer.length)}, ${formatCount(changes)}`,
       holds: report.writer.length > 0 && changes > 0,
     },
-    {
-      what: "longest time without a write while a backup was taken",
-      wanted: `<= ${formatMs(gapMsMax)}`,
-      measured: formatMs(longest),
-      holds: longest <= gapMsMax,
-    },
+    withinMs("longest time without a write while a backup was taken", gapMsMax, longest),
   ];
 }
 

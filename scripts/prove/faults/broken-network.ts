@@ -11,7 +11,7 @@ import { now } from "../../stage/load/load-protocol.ts";
 import { RegisterWatch } from "../../stage/load/register-watch.ts";
 import { leaderOf, type Stage, type StagedNode, until } from "../../stage/stage.ts";
 import { formatCount, formatMs } from "../../stage/table.ts";
-import { type Check, type Experiment, lossChecks } from "../experiment.ts";
+import { type Check, check, type Experiment, lossChecks } from "../experiment.ts";
 import { between, canMakeNamespaces, type Network, ProxyNetwork } from "./network.ts";
 import type { Direction } from "./peer-network.ts";
 
@@ -154,12 +154,7 @@ function resumption(shape: Shape, rounds: readonly Round[], report: Parameters<t
 
 function termsCheck(rounds: readonly Round[]): Check {
   const most = Math.max(...rounds.map(({ terms }) => terms));
-  return {
-    what: "terms that one cut and its healing took, most",
-    wanted: "<= 4",
-    measured: String(most),
-    holds: most <= 4,
-  };
+  return check("terms that one cut and its healing took, most", "<= 4", String(most), most <= 4);
 }
 
 function outcomes({ writer, refused, unknown }: { writer: Uint32Array; refused: number; unknown: number }): Check {

@@ -8,6 +8,7 @@ import { now } from "../../stage/load/load-protocol.ts";
 import { leaderOf, type Stage, type StagedNode } from "../../stage/stage.ts";
 import { formatCount } from "../../stage/table.ts";
 import type { Check, Experiment, RunOptions } from "../experiment.ts";
+import { check } from "../experiment.ts";
 import { type Counter, KeyedClients, twinOf } from "./keyed-clients.ts";
 
 const defaultSeconds = 60;
@@ -113,8 +114,4 @@ async function recordOf(node: StagedNode, key: string): Promise<{ readonly versi
   const answer = await fetch(`${node.url}/key/${key}`, { headers: { accept: "application/json" } });
   if (answer.status === 404) return { version: 0, value: "0" };
   return (await answer.json()) as { version: number; value: string };
-}
-
-function check(what: string, wanted: string, measured: string, holds: boolean): Check {
-  return { what, wanted, measured, holds };
 }

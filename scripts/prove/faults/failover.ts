@@ -8,7 +8,7 @@ import { Load, resumedAfter, verifyOn } from "../../stage/load/load.ts";
 import { now } from "../../stage/load/load-protocol.ts";
 import { leaderOf, type Stage, type StagedNode, until } from "../../stage/stage.ts";
 import { formatCount, formatMs, median } from "../../stage/table.ts";
-import { type Check, type Experiment, lossChecks } from "../experiment.ts";
+import { type Check, check, type Experiment, lossChecks, withinMs } from "../experiment.ts";
 
 const kills = 10;
 const writers = 64;
@@ -50,22 +50,12 @@ async function killLeaders(nodes: readonly StagedNode[], load: Load): Promise<re
   const verdicts = await verifyOn(nodes, load.prefix, report);
   const written = formatCount(report.writer.length);
   return [
-    {
-      what: "leaders killed",
-      wanted: String(kills),
-      measured: String(killedAt.length),
-      holds: killedAt.length === kills,
-    },
-    check("writes again, median", medianMsMax, median(gaps)),
-    check("writes again, longest", resumeMsMax, Math.max(...gaps)),
+    check("leaders killed", String(kills), String(killedAt.length), killedAt.length === kills),
+    withinMs("writes again, median", medianMsMax, median(gaps)),
+    withinMs("writes again, longest", resumeMsMax, Math.max(...gaps)),
     { what: "each", wanted: "", measured: gaps.map(formatMs).join(", "), holds: true },
-    check("killed node caught up after its restart, longest", giveUpMs, Math.max(...caughtUpMs)),
-    {
-      what: "acknowledged / refused / unknown",
-      wanted: "",
-      measured: `${written} / ${report.refused} / ${report.unknown}`,
-      holds: true,
-    },
+    withinMs("killed node caught up after its restart, longest", giveUpMs, Math.max(...caughtUpMs)),
+    check("acknowledged / refused / unknown", "", `${written} / ${report.refused} / ${report.unknown}`, true),
     ...lossChecks(
       verdicts,
       nodes.map((node) => node.id),
@@ -84,8 +74,4 @@ async function restartAndCatchUp(killed: StagedNode, nodes: readonly StagedNode[
     return view !== null && view.appliedIndex >= committed ? true : undefined;
   });
   return done === undefined ? Number.POSITIVE_INFINITY : now() - startedAt;
-}
-
-function check(what: string, most: number, measured: number): Check {
-  return { what, wanted: `<= ${formatMs(most)}`, measured: formatMs(measured), holds: measured <= most };
 }

@@ -3,7 +3,7 @@
  * Faults of real processes, one after the other and every kind in turn: kill -9 and a new start, pauses, partitions.
  */
 
-import { sleep as pause } from "../../../src/base/async/timer.ts";
+import { sleep } from "../../../src/base/async/timer.ts";
 import type { Recorded } from "../../history/json-lines.ts";
 import { leaderOf, type StagedNode } from "../../stage/stage.ts";
 import { leavesMajority, partitionsOf } from "./partitions.ts";
@@ -50,10 +50,10 @@ export async function injectFaults(
     const beganAt = performance.now();
     nodes[0]?.say(name);
     await fault.begin();
-    await pause(between(fault.lastsMs));
+    await sleep(between(fault.lastsMs));
     await fault.end();
     injected.push({ name, leavesMajority: fault.leavesMajority, beganAt, endedAt: performance.now() });
-    await pause(between(settleMs));
+    await sleep(between(settleMs));
   }
   await leaderOf(nodes);
   return injected;

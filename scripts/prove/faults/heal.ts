@@ -12,6 +12,7 @@ import { damages } from "../../torture/damages.ts";
 import { faultOf } from "../../torture/report.ts";
 import { type Outcome, Torture } from "../../torture/torture.ts";
 import type { Check, Experiment } from "../experiment.ts";
+import { check } from "../experiment.ts";
 
 const secondsDefault = 120;
 
@@ -61,12 +62,12 @@ function checksOf(outcomes: readonly Outcome[]): readonly Check[] {
 
 function helplessness(outcome: Outcome): Check {
   const { damage, what, said, failure } = outcome;
-  return {
-    what: `${damage.name} (${what}): ended and said what to do`,
-    wanted: "yes",
-    measured: failure ?? said,
-    holds: faultOf(outcome) === null,
-  };
+  return check(
+    `${damage.name} (${what}): ended and said what to do`,
+    "yes",
+    failure ?? said,
+    faultOf(outcome) === null,
+  );
 }
 
 function note(what: string, measured: string): Check {

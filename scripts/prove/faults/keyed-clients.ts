@@ -6,6 +6,7 @@
 
 import { randomInt, randomUUID } from "node:crypto";
 import { Agent } from "node:http";
+import { sleep } from "../../../src/base/async/timer.ts";
 import { WriteSession } from "../../../src/client/call/write-names.ts";
 import { type CallAnswer, call } from "../../stage/http-call.ts";
 
@@ -163,7 +164,7 @@ export class KeyedClients {
       const refused = answer === "refused" || (typeof answer === "object" && answer.body.includes('"not-applied"'));
       this.counts[refused ? "repeatedRefused" : "repeatedUnknown"] += 1;
       if (!refused && "balsa-session" in name.fields()) this.counts.repeatedInSession += 1;
-      await pause(refused ? repeatPauseMs : 0);
+      await sleep(refused ? repeatPauseMs : 0);
     }
   }
 
@@ -174,7 +175,7 @@ export class KeyedClients {
       const headers = { "balsa-session": "new" };
       const answer = await call({ agent: this.#agent, method: "POST", url, headers, timeoutMs: callTimeoutMs });
       if (typeof answer === "object" && answer.status === 201) return (JSON.parse(answer.body) as { id: string }).id;
-      await pause(repeatPauseMs);
+      await sleep(repeatPauseMs);
     }
   }
 
@@ -183,7 +184,7 @@ export class KeyedClients {
       const url = `${this.#urls[at % this.#urls.length]}/key/${key}`;
       const answer = await call({ agent: this.#agent, method: "GET", url, timeoutMs: callTimeoutMs });
       if (typeof answer === "object" && (answer.status === 200 || answer.status === 404)) return answer;
-      await pause(repeatPauseMs);
+      await sleep(repeatPauseMs);
     }
   }
 
@@ -199,10 +200,4 @@ export function twinOf(key: string): string {
 
 function isPut({ status }: CallAnswer): boolean {
   return status === 204;
-}
-
-function pause(milliseconds: number): Promise<void> {
-  return new Promise((resolve) => {
-    setTimeout(resolve, milliseconds);
-  });
 }

@@ -13,6 +13,7 @@ import { revisionBreaches } from "../../history/revisions.ts";
 import { leaderOf, type Stage } from "../../stage/stage.ts";
 import { formatCount, formatMs } from "../../stage/table.ts";
 import type { Check, Experiment } from "../experiment.ts";
+import { check } from "../experiment.ts";
 import { type Injected, injectFaults, type Resumption, resumptionsOf } from "./faults.ts";
 import { HistoryClients } from "./history-clients.ts";
 import { PeerNetwork } from "./peer-network.ts";
@@ -90,12 +91,7 @@ function checksOf(name: string, recorded: readonly Recorded[], injected: readonl
       holds: true,
     },
     { what: `${name}: faults`, wanted: "some", measured: summary(injected), holds: injected.length > 0 },
-    {
-      what: `${name}: longest time without an acknowledged write`,
-      wanted: "",
-      measured: formatMs(longestGap(recorded)),
-      holds: true,
-    },
+    check(`${name}: longest time without an acknowledged write`, "", formatMs(longestGap(recorded)), true),
     resumption(`${name}: writes again after a fault that leaves a majority`, true),
     resumption(`${name}: writes again after the end of one that leaves none`, false),
     {
@@ -104,12 +100,7 @@ function checksOf(name: string, recorded: readonly Recorded[], injected: readonl
       measured: `${breaches.length}${breaches.length === 0 ? "" : ` (${breaches[0]})`}`,
       holds: breaches.length === 0,
     },
-    {
-      what: `${name}: the history is`,
-      wanted: "linearizable",
-      measured: verdictOf(report),
-      holds: report.verdict === "linearizable",
-    },
+    check(`${name}: the history is`, "linearizable", verdictOf(report), report.verdict === "linearizable"),
   ];
 }
 

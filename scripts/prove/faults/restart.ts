@@ -7,8 +7,8 @@ import { sleep } from "../../../src/base/async/timer.ts";
 import { Load, resumedAfter, verifyOn } from "../../stage/load/load.ts";
 import { type LoadReport, now } from "../../stage/load/load-protocol.ts";
 import { leaderOf, type Stage, type StagedNode } from "../../stage/stage.ts";
-import { formatCount, formatMs } from "../../stage/table.ts";
-import { type Check, type Experiment, lossChecks } from "../experiment.ts";
+import { formatCount } from "../../stage/table.ts";
+import { type Check, type Experiment, lossChecks, withinMs } from "../experiment.ts";
 
 const writers = 64;
 const loadMs = 4_000;
@@ -43,8 +43,8 @@ async function killAll(nodes: readonly StagedNode[], name: string): Promise<read
     const verdicts = await verifyOn(nodes, load.prefix, report);
     return [
       outcomes(name, report),
-      check(`${name}: all ready again`, readyMs),
-      check(`${name}: writes again after the restart`, resumedAfter(startedAt, report)),
+      withinMs(`${name}: all ready again`, readyMsMax, readyMs),
+      withinMs(`${name}: writes again after the restart`, readyMsMax, resumedAfter(startedAt, report)),
       ...lossChecks(
         verdicts,
         nodes.map((node) => `${name} ${node.id}`),
@@ -58,8 +58,4 @@ async function killAll(nodes: readonly StagedNode[], name: string): Promise<read
 function outcomes(name: string, { writer, refused, unknown }: LoadReport): Check {
   const measured = `${formatCount(writer.length)} / ${refused} / ${unknown}`;
   return { what: `${name}: acknowledged / refused / unknown`, wanted: "", measured, holds: true };
-}
-
-function check(what: string, measured: number): Check {
-  return { what, wanted: `<= ${formatMs(readyMsMax)}`, measured: formatMs(measured), holds: measured <= readyMsMax };
 }

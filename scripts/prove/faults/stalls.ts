@@ -7,9 +7,9 @@ import { sleep } from "../../../src/base/async/timer.ts";
 import { Load, resumedAfter, verifyOn } from "../../stage/load/load.ts";
 import { type LoadReport, now } from "../../stage/load/load-protocol.ts";
 import { RegisterWatch } from "../../stage/load/register-watch.ts";
-import { leaderOf, type Stage, type StagedNode, until } from "../../stage/stage.ts";
+import { leaderOf, newestTerm, type Stage, type StagedNode, until } from "../../stage/stage.ts";
 import { formatCount, formatMs } from "../../stage/table.ts";
-import { type Check, type Experiment, lossChecks } from "../experiment.ts";
+import { type Check, check, type Experiment, lossChecks, withinMs } from "../experiment.ts";
 
 const stallMs = 10_000;
 const sharedStallMs = 5_000;
@@ -90,8 +90,8 @@ async function stallLeader(nodes: readonly StagedNode[], actor: "log" | "store")
   await sleep(Math.max(0, stallMs - (now() - stalledAt)));
   const caughtUp = await caughtUpWith(leader, others);
   return [
-    atMost(`the leader's ${actor} stands still: another leads after`, moveMsMax, moved ?? Number.POSITIVE_INFINITY),
-    atMost(`the leader's ${actor} goes on: it has caught up after`, giveUpMs, caughtUp),
+    withinMs(`the leader's ${actor} stands still: another leads after`, moveMsMax, moved ?? Number.POSITIVE_INFINITY),
+    withinMs(`the leader's ${actor} goes on: it has caught up after`, giveUpMs, caughtUp),
   ];
 }
 
@@ -107,12 +107,7 @@ async function stallAllLogs(nodes: readonly StagedNode[], load: Load): Promise<r
   const terms = (await newestTerm(nodes)) - before;
   return [
     { what: "all logs stand still: terms that it took", wanted: "<= 1", measured: String(terms), holds: terms <= 1 },
-    {
-      what: "all logs go on: writes are acknowledged",
-      wanted: "yes",
-      measured: resumed ? "yes" : "no",
-      holds: resumed,
-    },
+    check("all logs go on: writes are acknowledged", "yes", resumed ? "yes" : "no", resumed),
   ];
 }
 
@@ -164,11 +159,11 @@ function pauseChecks(paused: readonly Paused[], report: LoadReport): readonly Ch
   const range = `${formatMs(Math.min(...lengths))} to ${formatMs(Math.max(...lengths))}`;
   return [
     { what: "pauses", wanted: String(pauses), measured: `${paused.length}, ${range}`, holds: paused.length === pauses },
-    atMost("the leader paused: writes again after, longest", moveMsMax, gaps(ofLeader)),
-    atMost("a follower paused: writes again after, longest", moveMsMax, gaps(ofFollower)),
+    withinMs("the leader paused: writes again after, longest", moveMsMax, gaps(ofLeader)),
+    withinMs("a follower paused: writes again after, longest", moveMsMax, gaps(ofFollower)),
     termsAtMost("the leader paused: terms that it took, most", 2, most(ofLeader)),
     termsAtMost("a follower paused: terms that it took, most", 1, most(ofFollower)),
-    atMost(
+    withinMs(
       "awake again: all agree on a leader after, longest",
       moveMsMax,
       Math.max(...paused.map((one) => one.agreedMs)),
@@ -186,15 +181,6 @@ async function caughtUpWith(node: StagedNode, others: readonly StagedNode[]): Pr
     return view !== null && view.appliedIndex >= committed ? true : undefined;
   });
   return done === undefined ? Number.POSITIVE_INFINITY : now() - startedAt;
-}
-
-async function newestTerm(nodes: readonly StagedNode[]): Promise<number> {
-  const views = await Promise.all(nodes.map((node) => node.status()));
-  return Math.max(...views.map((view) => view?.term ?? 0));
-}
-
-function atMost(what: string, most: number, measured: number): Check {
-  return { what, wanted: `<= ${formatMs(most)}`, measured: formatMs(measured), holds: measured <= most };
 }
 
 function termsAtMost(what: string, most: number, measured: number): Check {

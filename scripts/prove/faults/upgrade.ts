@@ -11,8 +11,8 @@ import { Load, longestGap, verifyOn } from "../../stage/load/load.ts";
 import { now } from "../../stage/load/load-protocol.ts";
 import { post } from "../../stage/member-calls.ts";
 import { leaderOf, type Stage, type StagedNode, until } from "../../stage/stage.ts";
-import { formatCount, formatMs } from "../../stage/table.ts";
-import { type Check, type Experiment, lossChecks } from "../experiment.ts";
+import { formatCount } from "../../stage/table.ts";
+import { type Check, check, type Experiment, lossChecks, withinMs } from "../experiment.ts";
 
 /** Every release whose nodes work beside today's (docs/formats.md). */
 const releases = ["2e3d62e", "dbe1cd9"];
@@ -66,18 +66,8 @@ async function upgradeFrom(release: string, stage: Stage): Promise<readonly Chec
           refusal,
         ),
       },
-      {
-        what: "acknowledged writes",
-        wanted: "> 0",
-        measured: formatCount(report.writer.length),
-        holds: report.writer.length > 0,
-      },
-      {
-        what: "longest time without one",
-        wanted: `<= ${formatMs(gapMsMax)}`,
-        measured: formatMs(gap.ms),
-        holds: gap.ms <= gapMsMax,
-      },
+      check("acknowledged writes", "> 0", formatCount(report.writer.length), report.writer.length > 0),
+      withinMs("longest time without one", gapMsMax, gap.ms),
       ...lossChecks(
         verdicts,
         nodes.map(({ id }) => id),

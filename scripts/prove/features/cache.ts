@@ -13,6 +13,7 @@ import { freePorts } from "../../stage/ports.ts";
 import { type Stage, type StagedNode, until } from "../../stage/stage.ts";
 import { formatCount, formatMs, median } from "../../stage/table.ts";
 import type { Check, Experiment } from "../experiment.ts";
+import { check } from "../experiment.ts";
 import { CachedOrigin } from "./cached-origin.ts";
 
 const valueBytes = 256;
@@ -177,12 +178,7 @@ async function freezeOwner(nodes: readonly StagedNode[]): Promise<readonly Check
         measured: `${formatMs(longestMs)}, ${failed} failed`,
         holds: longestMs <= frozenMsMax && failed === 0 && passedOver > 0,
       },
-      {
-        what: "median of these reads",
-        wanted: "<= 50 ms",
-        measured: formatMs(median(tookMs)),
-        holds: median(tookMs) <= 50,
-      },
+      check("median of these reads", "<= 50 ms", formatMs(median(tookMs)), median(tookMs) <= 50),
     ];
   } finally {
     frozen.process.signal("SIGCONT");

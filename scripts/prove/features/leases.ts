@@ -6,9 +6,10 @@
 import { sleep } from "../../../src/base/async/timer.ts";
 import { now } from "../../stage/load/load-protocol.ts";
 import { post } from "../../stage/member-calls.ts";
-import { leaderOf, type Stage, type StagedNode, until } from "../../stage/stage.ts";
+import { leaderOf, newestTerm, type Stage, type StagedNode, until } from "../../stage/stage.ts";
 import { formatCount, formatMs } from "../../stage/table.ts";
 import type { Check, Experiment } from "../experiment.ts";
+import { check, withinMs } from "../experiment.ts";
 import { LeaseClients, type LeaseSeen } from "./lease-clients.ts";
 
 const quietLeases = 60;
@@ -52,13 +53,13 @@ async function quietly(nodes: readonly StagedNode[]): Promise<readonly Check[]> 
   );
   return [
     ...commonChecks("one leader", clients),
-    atMost("one leader: seen to have ended after their time, latest", lateMsMax, Math.max(...late)),
+    withinMs("one leader: seen to have ended after their time, latest", lateMsMax, Math.max(...late)),
   ];
 }
 
 async function underChanges(nodes: readonly StagedNode[]): Promise<readonly Check[]> {
   const clients = new LeaseClients(nodes);
-  const before = await termOf(nodes);
+  const before = await newestTerm(nodes);
   await Promise.all(Array.from({ length: keptLeases }, () => clients.grant(keptTtlMs, true)));
   let changed = 0;
   for (const change of changes) {
@@ -77,12 +78,12 @@ async function underChanges(nodes: readonly StagedNode[]): Promise<readonly Chec
   const late = clients.leases.map(
     ({ ended, renewedBy, ttlMs }) => (ended?.by ?? Number.POSITIVE_INFINITY) - Math.max(settledAt, renewedBy) - ttlMs,
   );
-  const terms = (await termOf(nodes)) - before;
+  const terms = (await newestTerm(nodes)) - before;
   return [
     check("changes of leader", `${changes.length}`, `${changed} (${terms} terms)`, changed === changes.length),
     ...commonChecks("leaders change", clients),
     check("leaders change: renewed and ended all the same", "0", `${keptEnded} of ${keptLeases}`, keptEnded === 0),
-    atMost(
+    withinMs(
       "leaders change: ended after the last change and a whole time to live, latest",
       lateMsMax,
       Math.max(...late),
@@ -158,17 +159,4 @@ async function paused(node: StagedNode, milliseconds: number): Promise<void> {
   } finally {
     node.process.signal("SIGCONT");
   }
-}
-
-async function termOf(nodes: readonly StagedNode[]): Promise<number> {
-  const views = await Promise.all(nodes.map((node) => node.status()));
-  return Math.max(...views.map((view) => view?.term ?? 0));
-}
-
-function atMost(what: string, most: number, measured: number): Check {
-  return check(what, `<= ${formatMs(most)}`, formatMs(measured), measured <= most);
-}
-
-function check(what: string, wanted: string, measured: string, holds: boolean): Check {
-  return { what, wanted, measured, holds };
 }

@@ -13,6 +13,7 @@ import { freePortRow } from "../../stage/ports.ts";
 import { type Stage, until } from "../../stage/stage.ts";
 import { formatMs } from "../../stage/table.ts";
 import type { Check, Experiment } from "../experiment.ts";
+import { withinMs } from "../experiment.ts";
 
 const clusterReadyMsMax = 3_000;
 const aloneReadyMsMax = 1_000;
@@ -45,7 +46,7 @@ async function startAlone(stage: Stage): Promise<Check> {
   const [node] = await stage.cluster(1);
   const readyMs = now() - startedAt;
   await node?.kill();
-  return within("one node alone is ready", aloneReadyMsMax, readyMs);
+  return withinMs("one node alone is ready", aloneReadyMsMax, readyMs);
 }
 
 async function useCluster(cluster: LaunchedCluster, say: Say): Promise<readonly Check[]> {
@@ -66,10 +67,10 @@ async function useCluster(cluster: LaunchedCluster, say: Say): Promise<readonly 
   const kept = await Promise.all(others.map((url) => ask(`${url}/key/a`)));
   const fresh = await ask(`${other}/key/b`);
   return [
-    within("three nodes are ready", clusterReadyMsMax, cluster.readyMs),
+    withinMs("three nodes are ready", clusterReadyMsMax, cluster.readyMs),
     same("PUT on the first node", "204", String(put)),
     same("GET on the last node", "200 hello", got),
-    within(
+    withinMs(
       `kill -9 of the leader (${leader.id}); writes again`,
       2_000,
       (resumed ?? Number.POSITIVE_INFINITY) - killedAt,
@@ -168,10 +169,6 @@ function isAlive(pid: number): boolean {
   } catch {
     return false; // Nobody has this pid any more.
   }
-}
-
-function within(what: string, most: number, measured: number): Check {
-  return { what, wanted: `<= ${formatMs(most)}`, measured: formatMs(measured), holds: measured <= most };
 }
 
 function same(what: string, wanted: string, measured: string): Check {

@@ -12,6 +12,7 @@ import { MemoryWatch } from "../../stage/memory-watch.ts";
 import { leaderOf, type Stage, type StagedNode, until } from "../../stage/stage.ts";
 import { formatCount } from "../../stage/table.ts";
 import type { Check, Experiment } from "../experiment.ts";
+import { check } from "../experiment.ts";
 
 const watches = 9_999;
 const writers = 8;
@@ -156,8 +157,4 @@ function checksOf(rounds: readonly Round[]): readonly Check[] {
       true,
     ),
   ];
-}
-
-function check(what: string, wanted: string, measured: string, holds: boolean): Check {
-  return { what, wanted, measured, holds };
 }

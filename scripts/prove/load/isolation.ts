@@ -10,6 +10,7 @@ import { type Histogram, quantileBetween, readHistogram } from "../../stage/metr
 import { leaderOf, type Stage, type StagedNode, type StatusView } from "../../stage/stage.ts";
 import { formatCount, formatMs } from "../../stage/table.ts";
 import type { Check, Experiment } from "../experiment.ts";
+import { check } from "../experiment.ts";
 
 const blockMs = 10_000;
 const floodMs = 10_000;
@@ -112,8 +113,4 @@ function termChecks(phase: string, nodes: readonly StagedNode[], leader: StagedN
     const wanted = `${before?.term} ${leader.id}`;
     return check(`${phase}: term and leader on ${node.id}`, wanted, `${after?.term} ${after?.leaderId}`, holds);
   });
-}
-
-function check(what: string, wanted: string, measured: string, holds: boolean): Check {
-  return { what, wanted, measured, holds };
 }

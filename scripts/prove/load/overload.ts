@@ -18,6 +18,7 @@ import { Random } from "../../stage/random.ts";
 import { leaderOf, type Stage, type StagedNode } from "../../stage/stage.ts";
 import { formatCount, formatMs, median } from "../../stage/table.ts";
 import type { Check, Experiment } from "../experiment.ts";
+import { check } from "../experiment.ts";
 import { BadClients } from "./bad-clients.ts";
 import { type Sent, sendFrames, sendRequests } from "./malformed.ts";
 
@@ -304,8 +305,4 @@ function addressOf(node: StagedNode): { readonly host: string; readonly port: nu
 function splitAddress(text: string): { readonly host: string; readonly port: number } {
   const colon = text.lastIndexOf(":");
   return { host: text.slice(0, colon), port: Number(text.slice(colon + 1)) };
-}
-
-function check(what: string, wanted: string, measured: string, holds: boolean): Check {
-  return { what, wanted, measured, holds };
 }

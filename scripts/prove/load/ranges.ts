@@ -12,6 +12,7 @@ import { MemoryWatch } from "../../stage/memory-watch.ts";
 import { leaderOf, type Stage, type StagedNode } from "../../stage/stage.ts";
 import { formatCount, formatMs } from "../../stage/table.ts";
 import type { Check, Experiment, RunOptions } from "../experiment.ts";
+import { check } from "../experiment.ts";
 import { type Listed, listAsStream, listByPages } from "./listing.ts";
 
 const defaultKeys = 1_000_000;
@@ -190,8 +191,4 @@ async function loadKeys(node: StagedNode, count: number): Promise<number> {
 
 function pairAt(number: number): readonly [string, string] {
   return [`${prefix}k${String(number).padStart(9, "0")}`, `value of ${number}`.padEnd(32, ".")];
-}
-
-function check(what: string, wanted: string, shown: string, holds: boolean): Check {
-  return { what, wanted, measured: shown, holds };
 }

@@ -14,6 +14,7 @@ import { PacedPuts } from "../../stage/load/paced-puts.ts";
 import { leaderOf, type Stage, type StagedNode, until } from "../../stage/stage.ts";
 import { formatCount, formatMs } from "../../stage/table.ts";
 import type { Check } from "../experiment.ts";
+import { check, withinMs } from "../experiment.ts";
 
 interface Returning {
   readonly name: string;
@@ -100,7 +101,7 @@ async function run(stage: Stage, returning: Returning, size: number): Promise<re
     const installed = (await generationOf(away)) - generationBefore;
     const elections = (await termOf(leader)) - termBefore;
     return [
-      atMost(`${of}: caught up after`, tookMsMax, tookMs),
+      withinMs(`${of}: caught up after`, tookMsMax, tookMs),
       check(`${of}: keeps up ${formatMs(goesOnMs)} later`, "yes", keptUp ? "yes" : "no", keptUp),
       check(`${of}: snapshots installed`, "<= 1", String(installed), installed <= 1),
       check(`${of}: elections`, "0", String(elections), elections === 0),
@@ -108,7 +109,7 @@ async function run(stage: Stage, returning: Returning, size: number): Promise<re
       check(`${of}: puts refused or unknown`, "0", String(puts.failed), puts.failed === 0),
       check(`${of}: largest log`, `<= ${mebibytes(logBytesMax)}`, mebibytes(logs.most), logs.most <= logBytesMax),
       ...waits.map((wait) =>
-        atMost(`${of}: longest ${wait.name}`, wait.name === "stale read" ? staleMsMax : besideMsMax, wait.longestMs),
+        withinMs(`${of}: longest ${wait.name}`, wait.name === "stale read" ? staleMsMax : besideMsMax, wait.longestMs),
       ),
     ];
   } finally {
@@ -166,12 +167,4 @@ function bytesIn(directory: string): number {
 
 function mebibytes(bytes: number): string {
   return `${Math.ceil(bytes / kibibyte / kibibyte)} MiB`;
-}
-
-function atMost(what: string, most: number, measuredMs: number): Check {
-  return check(what, `<= ${formatMs(most)}`, formatMs(measuredMs), measuredMs <= most);
-}
-
-function check(what: string, wanted: string, shown: string, holds: boolean): Check {
-  return { what, wanted, measured: shown, holds };
 }

@@ -11,6 +11,7 @@ import { readNumber } from "../../stage/metrics.ts";
 import type { StagedNode } from "../../stage/stage.ts";
 import { formatCount } from "../../stage/table.ts";
 import type { Check } from "../experiment.ts";
+import { check } from "../experiment.ts";
 import type { SteadyCase } from "./steady-case.ts";
 
 const writesAtOnce = 64;
@@ -108,8 +109,4 @@ async function versionsOf(node: StagedNode | undefined): Promise<number> {
 
 function atMost(what: string, most: number, measured: number): Check {
   return check(what, `<= ${formatCount(most)}`, formatCount(measured), measured <= most);
-}
-
-function check(what: string, wanted: string, measured: string, holds: boolean): Check {
-  return { what, wanted, measured, holds };
 }

@@ -9,9 +9,10 @@ import { now } from "../../stage/load/load-protocol.ts";
 import { processorMs } from "../../stage/machine-load.ts";
 import { MemoryWatch } from "../../stage/memory-watch.ts";
 import { type Histogram, quantileBetween, readHistogram } from "../../stage/metrics.ts";
-import { leaderOf, type Stage, type StagedNode } from "../../stage/stage.ts";
+import { leaderOf, newestTerm, type Stage, type StagedNode } from "../../stage/stage.ts";
 import { formatCount, formatMs } from "../../stage/table.ts";
 import type { Check, Experiment } from "../experiment.ts";
+import { check, withinMs } from "../experiment.ts";
 import { returningChecks } from "./returning.ts";
 import type { Heavy, SteadyCase } from "./steady-case.ts";
 import { leaseLateMsMax, steadyCases } from "./steady-cases.ts";
@@ -90,7 +91,7 @@ async function measured(
 ): Promise<Measured> {
   const heavyPart = await steadyCase.prepare(nodes, size);
   const before = await histogramsOf(nodes);
-  const termBefore = await termOf(nodes);
+  const termBefore = await newestTerm(nodes);
   await beside.waits();
   const memory = new MemoryWatch(nodes);
   try {
@@ -100,7 +101,7 @@ async function measured(
     const tookMs = now() - beganAt;
     const usedMs = processorOf(nodes) - processorBefore;
     const waits = await beside.waits();
-    const elections = (await termOf(nodes)) - termBefore;
+    const elections = (await newestTerm(nodes)) - termBefore;
     const after = await histogramsOf(nodes);
     const longest = after.map((histogram, at) => quantileBetween(before[at] ?? new Map(), histogram, 1));
     const coreMs = Math.max(...longest.map(({ count, upperBound }) => (count === 0 ? 0 : upperBound * 1_000)));
@@ -131,12 +132,12 @@ function checksOf({ name, writeMsMax, keptMiBMax = 0 }: SteadyCase, size: number
       true,
     ),
     ...waits.map((wait) =>
-      atMost(`${of}: longest ${wait.name}`, wait.name === "stale read" ? besideMsMax : writeMsMax, wait.longestMs),
+      withinMs(`${of}: longest ${wait.name}`, wait.name === "stale read" ? besideMsMax : writeMsMax, wait.longestMs),
     ),
     check(`${of}: refused or unknown`, "0", String(failed), failed === 0),
-    atMost(`${of}: longest gap between heartbeats, or sync of a log`, besideMsMax, coreMs),
-    ...(heavy.waits ?? []).map((wait) => atMost(`${of}: longest wait of a ${wait.name}`, wait.msMax, wait.longestMs)),
-    ...(heavy.lateMs === undefined ? [] : [atMost(`${of}: later than due`, leaseLateMsMax(size), heavy.lateMs)]),
+    withinMs(`${of}: longest gap between heartbeats, or sync of a log`, besideMsMax, coreMs),
+    ...(heavy.waits ?? []).map((wait) => withinMs(`${of}: longest wait of a ${wait.name}`, wait.msMax, wait.longestMs)),
+    ...(heavy.lateMs === undefined ? [] : [withinMs(`${of}: later than due`, leaseLateMsMax(size), heavy.lateMs)]),
     ...(heavy.checks ?? []).map((one) => ({ ...one, what: `${of}: ${one.what}` })),
     check(`${of}: elections`, "0", String(elections), elections === 0),
     check(`${of}: memory of a node, before and at most`, "", memoryMiB.map((each) => `${each} MiB`).join(", "), true),
@@ -152,17 +153,4 @@ async function histogramsOf(nodes: readonly StagedNode[]): Promise<readonly Hist
 
 function processorOf(nodes: readonly StagedNode[]): number {
   return nodes.reduce((sum, node) => sum + processorMs(node.process.pid), 0);
-}
-
-async function termOf(nodes: readonly StagedNode[]): Promise<number> {
-  const views = await Promise.all(nodes.map((node) => node.status()));
-  return Math.max(...views.map((view) => view?.term ?? 0));
-}
-
-function atMost(what: string, most: number, measuredMs: number): Check {
-  return check(what, `<= ${formatMs(most)}`, formatMs(measuredMs), measuredMs <= most);
-}
-
-function check(what: string, wanted: string, shown: string, holds: boolean): Check {
-  return { what, wanted, measured: shown, holds };
 }

@@ -3,7 +3,7 @@
  * The member that a node was before it lost its data, as its cluster sees it: whether it can be given up, and that it is.
  */
 
-import { setTimeout } from "node:timers/promises";
+import { sleep } from "../../base/async/timer.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { detailOf } from "../join/http-exchange.ts";
@@ -123,7 +123,7 @@ export class LostPlace {
           return { url: view.url, learner: own.role === "learner" && !own.joining };
         }
       }
-      await this.#pause();
+      await sleep(pollMs, this.#surroundings.signal);
     }
   }
 
@@ -135,7 +135,7 @@ export class LostPlace {
       const why = await this.#post(url, { id: nodeId });
       if (why === null) return;
       this.#tell(`waiting to be refilled: ${why}`);
-      await this.#pause();
+      await sleep(pollMs, this.#surroundings.signal);
     }
   }
 
@@ -194,11 +194,6 @@ export class LostPlace {
   #tell(what: string): void {
     if (what !== this.#said) this.#surroundings.say("warn", what);
     this.#said = what;
-  }
-
-  async #pause(): Promise<void> {
-    const { signal } = this.#surroundings;
-    await setTimeout(pollMs, undefined, signal === undefined ? {} : { signal }).catch(() => undefined);
   }
 }
 
