@@ -7,19 +7,21 @@
 const realSetTimeout = setTimeout;
 const realNow = performance.now.bind(performance);
 
-/** Asks every few milliseconds until there is an answer; throws, with what was waited for, when there is none in time. */
+/** Polls until `ask` returns a value. Throws, naming `what`, if there is none in time. */
 export async function until<T>(
   what: string,
   ask: () => T | undefined | Promise<T | undefined>,
   withinMs = 15_000,
 ): Promise<T> {
-  const giveUpAt = realNow() + withinMs;
+  const startedAt = realNow();
   for (;;) {
     const answer = await ask();
     if (answer !== undefined) return answer;
-    if (realNow() > giveUpAt) throw new Error(`not within ${withinMs} ms: ${what}`);
+    const waitedMs = realNow() - startedAt;
+    if (waitedMs > withinMs) throw new Error(`not within ${withinMs} ms: ${what}`);
     await new Promise((resolve) => {
-      realSetTimeout(resolve, 5);
+      // A poll may be an HTTP request, so a long wait polls less often.
+      realSetTimeout(resolve, Math.min(2 + waitedMs / 10, 50));
     });
   }
 }

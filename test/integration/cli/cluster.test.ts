@@ -7,6 +7,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout } from "node:timers/promises";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { freePortRow } from "../../../scripts/stage/ports.ts";
@@ -36,7 +37,7 @@ class Running {
   async until(seen: () => boolean): Promise<void> {
     while (!seen()) {
       if (this.#child.exitCode !== null) throw new Error(`it ended with ${this.#child.exitCode}: ${this.stderr}`);
-      await new Promise(setImmediate);
+      await setTimeout(10);
     }
   }
 
@@ -87,7 +88,7 @@ async function untilGone(pid: number): Promise<void> {
   const deadline = performance.now() + 5_000;
   while (isThere(pid)) {
     if (performance.now() > deadline) throw new Error(`process ${pid} is still there`);
-    await new Promise(setImmediate);
+    await setTimeout(10);
   }
 }
 

@@ -9,6 +9,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePorts } from "../../../scripts/stage/ports.ts";
+import { until } from "../until.ts";
 
 const main = new URL("../../../src/cli/main.js", import.meta.url).pathname;
 
@@ -114,12 +115,8 @@ export class ProcessCluster {
 }
 
 /** Asks until there is an answer; the time limit of the test is the limit. */
-export async function eventually<T>(_what: string, ask: () => Promise<T | undefined>): Promise<T> {
-  for (;;) {
-    const answer = await ask();
-    if (answer !== undefined) return answer;
-    await new Promise(setImmediate);
-  }
+export async function eventually<T>(what: string, ask: () => Promise<T | undefined>): Promise<T> {
+  return await until(what, ask, Number.POSITIVE_INFINITY);
 }
 
 export async function fetchJson(url: string): Promise<Record<string, unknown>> {
