@@ -1,6 +1,7 @@
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout } from "node:timers/promises";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import type { TlsMode } from "../../../src/base/tls/mode.ts";
@@ -98,7 +99,10 @@ function load(client: BalsaClient): () => Promise<number> {
   let isOver = false;
   const puts = (async () => {
     let count = 0;
-    for (; !isOver; count += 1) await client.put(`load/${count}`, String(count));
+    for (; !isOver; count += 1) {
+      await client.put(`load/${count}`, String(count));
+      await setTimeout(10); // Leaves the processor to the nodes that restart.
+    }
     return count;
   })();
   puts.catch(() => undefined); // Told at the end.

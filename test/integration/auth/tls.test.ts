@@ -5,10 +5,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "node:tls";
 import { expect } from "chai";
-import { after, before, describe, it } from "mocha";
+import { after, before, beforeEach, describe, it } from "mocha";
 import { BalsaClient, type LogLine, startCluster, startNode } from "../../../src/cluster/index.ts";
 import { exchangeJson } from "../../../src/cluster/join/http-exchange.ts";
 import { type MadeCertificate, makeAuthority, makeNodeCertificate } from "../../support/certificates.ts";
+import { until } from "../../support/until.ts";
 
 describe("nodes whose clients have TLS", () => {
   const authority = makeAuthority();
@@ -19,8 +20,8 @@ describe("nodes whose clients have TLS", () => {
   before(async () => {
     directory = await mkdtemp(join(tmpdir(), "balsa-node-tls-"));
     files = { cert: join(directory, "node.pem"), key: join(directory, "node.key") };
-    await save(first);
   });
+  beforeEach(() => save(first));
 
   after(() => rm(directory, { recursive: true, force: true }));
 
@@ -52,7 +53,9 @@ describe("nodes whose clients have TLS", () => {
     expect(await shownAt(node.httpUrl)).equal(first.certificate.fingerprint256);
     const second = makeNodeCertificate(authority, "n1", 60);
     await save(second);
-    while ((await shownAt(node.httpUrl)) !== second.certificate.fingerprint256);
+    await until("the new certificate is served", async () => {
+      return (await shownAt(node.httpUrl)) === second.certificate.fingerprint256 || undefined;
+    });
     await client.put("a", "2");
     const agent = new Agent({ ca: authority.cert });
     const { body } = await exchangeJson("GET", `${node.httpUrl}/status`, undefined, { timeoutMs: 5_000, agent });

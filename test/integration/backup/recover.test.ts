@@ -8,7 +8,7 @@ import { cp, mkdir, mkdtemp, rename, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
-import { after, before, describe, it } from "mocha";
+import { after, afterEach, before, beforeEach, describe, it } from "mocha";
 import { startCluster, startNode } from "../../../src/cluster/index.ts";
 import { recover } from "../../../src/cluster/offline/recover.ts";
 import { inspectSnapshot } from "../../../src/storage/snapshot/job.ts";
@@ -31,16 +31,15 @@ describe("balsa recover", function () {
   let cluster: ProcessCluster;
   let survivor: NodeProcess;
   let others: readonly NodeProcess[] = [];
-  const acknowledged: string[] = [];
 
-  before(async () => {
+  beforeEach(async () => {
     cluster = await ProcessCluster.create(3);
     await cluster.start();
     survivor = await cluster.leader();
     others = cluster.nodes.filter((node) => node !== survivor);
   });
 
-  after(async () => {
+  afterEach(async () => {
     await cluster.end();
   });
 
@@ -65,9 +64,8 @@ describe("balsa recover", function () {
     await survivor.start();
   });
 
-  it("begins a new cluster with all that the node had, after the others were lost under writes", async () => {
-    survivor = await cluster.leader();
-    others = cluster.nodes.filter((node) => node !== survivor);
+  it("starts a new cluster with all the survivor's data, which accepts new members and rejects old ones", async () => {
+    const acknowledged: string[] = [];
     const writing = (async () => {
       for (let count = 0; ; count++) {
         if ((await put(survivor, `key-${count}`, `${count}`, "500ms")) !== 204) return;
@@ -92,9 +90,7 @@ describe("balsa recover", function () {
     for (const value of acknowledged) expect(await get(survivor, `key-${value}`)).to.equal(value);
     const { members } = await fetchJson(`${survivor.url}/cluster/members`);
     expect((members as { id: string }[]).map(({ id }) => id)).to.deep.equal([survivor.addresses.id]);
-  });
 
-  it("lets new members join, and refuses a returning one of the old cluster in words", async () => {
     const [returning, lost] = others;
     if (returning === undefined || lost === undefined) throw new RangeError("two nodes were lost");
     await lost.start("--join", survivor.url);

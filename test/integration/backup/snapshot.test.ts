@@ -1,5 +1,6 @@
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
+import { BalsaClient } from "../../../src/client/index.ts";
 import { expectEqualStates } from "../../support/cluster/equal-states.ts";
 import { eventually, fetchJson, type NodeProcess, ProcessCluster } from "../../support/cluster/node-process.ts";
 
@@ -15,13 +16,12 @@ function valueOf(number: number): string {
 }
 
 async function putMany(node: NodeProcess, count: number): Promise<void> {
+  await using client = new BalsaClient({ endpoints: [node.url], repeatWrites: false, timeoutMs: 30_000 });
   let next = 0;
   const write = async (): Promise<void> => {
     while (next < count) {
       const number = next++;
-      const response = await fetch(`${node.url}/key/k${number % 1000}`, { method: "PUT", body: valueOf(number) });
-      expect(response.status).to.equal(204);
-      await response.arrayBuffer();
+      await client.put(`k${number % 1000}`, valueOf(number));
     }
   };
   await Promise.all(Array.from({ length: writers }, write));

@@ -85,5 +85,6 @@ describe("balsa cache", () => {
     expect((await run("put", "g")).code).to.equal(2);
     expect((await run("put", "g", "--prefix", "a", "--bytes-max", "much")).code).to.equal(2);
     expect((await run("put", "g", "--origin", "http://127.0.0.1:1/")).err).to.include("--cache-origin");
+    await node.client.caches.delete("all");
   });
 });

@@ -27,6 +27,9 @@ describe("balsa serve", function () {
     directory = mkdtempSync(join(tmpdir(), "balsa-serve-"));
     const [http, raft] = await freePorts(2);
     addresses = ["--http", `127.0.0.1:${http}`, "--raft", `127.0.0.1:${raft}`];
+    const node = start("n1", ["--bootstrap"]);
+    await fetch(`${(await node.ready).http}/key/a`, { method: "PUT", body: "kept" });
+    await node.stop(closeMsMax);
   });
 
   afterEach(async () => {
@@ -45,7 +48,7 @@ describe("balsa serve", function () {
 
   it("says ready, answers, logs JSON, and closes in order at SIGTERM with exit 0", async () => {
     const log: string[] = [];
-    const node = start("n1", ["--bootstrap", "--log-level", "debug"], log);
+    const node = start("n1", ["--bootstrap", "--log-level", "debug", "--data", join(directory, "new")], log);
     const ready = await node.ready;
     expect(ready).to.include({ id: "n1", http: `http://${addresses[1]}`, raft: addresses[3] });
     expect((await fetch(`${ready.http}/readyz`)).status).to.equal(200);

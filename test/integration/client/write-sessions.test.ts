@@ -56,5 +56,6 @@ describe("a client that writes much", () => {
     let versions = 0;
     for await (const { version } of client.list({ prefix: "count/" })) versions += version;
     expect(versions).to.equal(writes);
+    await (await cluster.restart(leader.id)).ready();
   });
 });

@@ -48,8 +48,9 @@ describe("balsa serve under ulimit -n 256", function () {
 
   after(async () => {
     stop();
-    await end;
+    const code = await end;
     rmSync(directory, { recursive: true, force: true });
+    expect(code, "it shuts down cleanly after the overload").to.equal(0);
   });
 
   async function openMany(): Promise<readonly RawConnection[]> {
@@ -109,10 +110,5 @@ describe("balsa serve under ulimit -n 256", function () {
     for (const one of served) one.socket.write(request("DELETE", "/key/a"));
     await Promise.all(served.map((one) => one.until("HTTP/1.1 204 ")));
     for (const { socket } of [...connections, ...served]) socket.destroy();
-  });
-
-  it("ends in order", async () => {
-    stop();
-    expect(await end).to.equal(0);
   });
 });

@@ -1,3 +1,4 @@
+import { setTimeout } from "node:timers/promises";
 import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
 import { BalsaClient, BalsaError, type BalsaNode, type Cluster, startCluster } from "../../../src/cluster/index.ts";
@@ -144,7 +145,10 @@ describe("a cluster whose network is broken", function () {
     await cluster.cut({ from: cutOff.id, to: leader.id });
     const end = performance.now() + 2.5 * electionMsMax;
     let written = 0;
-    while (performance.now() < end) await between.client.put("a", String(++written));
+    while (performance.now() < end) {
+      await between.client.put("a", String(++written));
+      await setTimeout(tickMs / 2);
+    }
     expect(between.standing.term - term, "terms in five election timeouts").to.be.at.most(2);
     await cluster.heal();
     expect(await read(cutOff, "a")).to.equal(String(written));

@@ -121,6 +121,9 @@ describe("three processes", function () {
   });
 
   it("leave out a member that was removed, also when it is started again", async () => {
+    // A cluster of its own: the other tests need all three members.
+    await using cluster = await ProcessCluster.create(3);
+    await cluster.start();
     const leader = await cluster.leader();
     const [removed, other] = cluster.nodes.filter((node) => node !== leader);
     if (removed === undefined || other === undefined) throw new RangeError("two nodes follow");

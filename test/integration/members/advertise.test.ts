@@ -82,6 +82,7 @@ describe("nodes that are known by name", function () {
 
   it("find each other by it again after a restart", async () => {
     const restarted = at(2);
+    await fetch(`http://${at(0).http}/key/a`, { method: "PUT", body: "by name" });
     await restarted.process.end("SIGKILL");
     await start(restarted);
     const response = await fetch(`http://${restarted.http}/key/a`);

@@ -142,8 +142,11 @@ describe("members of real clusters", function () {
   });
 
   it("are removed through any member, the leader after it has handed over", async () => {
-    const leader = await cluster.leader();
-    const door = nodes.find((node) => node !== leader && node !== nodes[3]);
+    // A cluster of its own: the other tests need n1.
+    await using own = await ProcessCluster.create(3);
+    await own.start();
+    const leader = await own.leader();
+    const door = own.nodes.find((node) => node !== leader);
     if (door === undefined) throw new RangeError("somebody follows");
     const { id } = leader.addresses;
     const answer = await fetch(`${door.url}/cluster/members/${id}`, { method: "DELETE" });

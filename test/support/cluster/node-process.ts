@@ -112,6 +112,10 @@ export class ProcessCluster {
     await Promise.all(this.nodes.map((node) => node.end("SIGKILL")));
     await rm(this.#directory, { recursive: true, force: true });
   }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.end();
+  }
 }
 
 /** Asks until there is an answer; the time limit of the test is the limit. */
