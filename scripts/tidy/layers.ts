@@ -10,9 +10,12 @@ interface Layer {
   readonly code: readonly string[];
   /** The layers from which it may import only types. */
   readonly types: readonly string[];
+  /** Modules that it may not import, although the lists allow them. */
+  readonly except?: RegExp;
 }
 
 const actor = ["base", "storage/format", "actors/runtime", "actors/protocol"];
+const belowServer = [...actor, "storage", "raft", "kv", "actors/ingress"];
 
 /**
  * The layers: folders below `src`, and the other top folders. A file belongs to the last name that matches its path.
@@ -32,7 +35,16 @@ const layers: Readonly<Record<string, Layer>> = {
   "actors/log": { code: [...actor, "storage"], types: ["raft"] },
   "actors/store": { code: [...actor, "storage", "raft", "kv"], types: [] },
   "actors/ingress": { code: [...actor, "raft", "kv"], types: [] },
-  server: { code: [...actor, "storage", "raft", "kv", "actors/ingress"], types: [] },
+  server: { code: [...belowServer, "server"], types: [] },
+  "server/parse": { code: belowServer, types: [] },
+  "server/cache": { code: [...belowServer, "server/parse"], types: [] },
+  "server/service": { code: [...belowServer, "server/parse", "server/cache"], types: [], except: /^node:http/ },
+  "server/status": { code: belowServer, types: ["server/cache", "server/service"] },
+  "server/http": {
+    code: [...belowServer, "server/parse", "server/cache", "server/service", "server/status"],
+    types: [],
+    except: /\/service\/backend\.ts$/,
+  },
   cluster: { code: ["base", "client", "storage", "actors", "server"], types: ["raft", "kv"] },
   cli: { code: ["base", "client", "storage", "cluster"], types: [] },
   workers: { code: ["storage", "actors", "server"], types: [] },
@@ -40,7 +52,7 @@ const layers: Readonly<Record<string, Layer>> = {
 };
 
 const importStart = /^(?:import|export)\b(?<type> type)?/;
-const target = /(?:\bfrom|\bimport\(|^import) ?"(?<path>\.[^"]+)"/;
+const target = /(?:\bfrom|\bimport\(|^import) ?"(?<path>[^"]+)"/;
 
 /** Tests may import what they test, and production never imports tests. */
 export function layerBreaches(
@@ -56,9 +68,11 @@ export function layerBreaches(
     if (start !== null) typeOnly = start.groups?.["type"] !== undefined;
     const path = target.exec(line)?.groups?.["path"];
     if (path === undefined) continue;
+    const layer = layers[from];
+    if (layer?.except?.test(path) === true) breaches.push({ line: at + 1, why: `${from} may not import ${path}` });
+    if (!path.startsWith(".")) continue;
     const to = layerOf(posix.join(posix.dirname(file), path));
     if (to === from) continue;
-    const layer = layers[from];
     const allowed = [...(layer?.code ?? []), ...(typeOnly ? (layer?.types ?? []) : [])].some((name) => isIn(to, name));
     if (!allowed)
       breaches.push({ line: at + 1, why: `${from} may not import ${typeOnly ? "types" : "code"} of ${to}` });

@@ -8,6 +8,7 @@ import type { IngressLimits } from "../actors/ingress/parts.ts";
 import type { IngressConfig } from "../actors/protocol/config.ts";
 import type { PortTls } from "../base/tls/mode.ts";
 import { type HttpOptions, httpDefaults } from "./http/exchange/options.ts";
+import { type ServiceOptions, serviceDefaults } from "./service/options.ts";
 
 export function limitsOf(config: IngressConfig): IngressLimits {
   return {
@@ -22,34 +23,19 @@ export function limitsOf(config: IngressConfig): IngressLimits {
   };
 }
 
+export function serviceOptionsOf(config: IngressConfig): ServiceOptions {
+  const { clusterId, nodeId } = config.identity;
+  return { ...serviceDefaults, ...config, clusterId, nodeId };
+}
+
 export function httpOptionsOf(config: IngressConfig): HttpOptions {
   return {
     ...httpDefaults,
-    clusterId: config.identity.clusterId,
-    nodeId: config.identity.nodeId,
-    cacheOrigins: config.cacheOrigins,
-    programCaches: config.programCaches,
-    cacheConnectionsMax: config.cacheConnectionsMax,
+    ...config,
     bodiesBytesMax: Math.max(httpDefaults.bodiesBytesMax, bodiesBytesMin(config)),
-    keyBytesMax: config.keyBytesMax,
-    valueBytesMax: config.valueBytesMax,
-    bodyBytesMax: config.bodyBytesMax,
-    headerBytesMax: config.headerBytesMax,
-    connectionsMax: config.connectionsMax,
-    refusedConnectionsMax: config.refusedConnectionsMax,
-    watchesMax: config.watchesMax,
-    stateAgeMsMax: config.stateAgeMsMax,
-    defaultTimeoutMs: config.defaultTimeoutMs,
-    slowRequestMs: config.slowRequestMs,
     tls: config.httpTls,
     peerAuthorities: authoritiesOf(config.peerTls),
     allowedHosts: [...config.allowedHosts, hostOf(config.addresses.httpAdvertise)],
-    corsOrigins: config.corsOrigins,
-    tokens: config.tokens,
-    localTokenHash: config.localTokenHash,
-    nodeToken: config.nodeToken,
-    nodeTokenFile: config.nodeTokenFile,
-    hasProgram: config.hasProgram,
   };
 }
 

@@ -3,7 +3,7 @@
  * The ingress actor on its thread: the listener, the edges and the clock around the step function.
  */
 
-import type { Socket } from "node:net";
+import { Socket } from "node:net";
 import type { Registry } from "prom-client";
 import { ingressDefaults } from "../actors/ingress/limits.ts";
 import type { OpenView } from "../actors/ingress/outbox.ts";
@@ -34,12 +34,13 @@ import type { PortTls, TlsPort } from "../base/tls/mode.ts";
 import { NodeCallers } from "../base/tls/node-callers.ts";
 import type { StateView } from "../kv/state-view.ts";
 import { LevelStateView } from "../storage/state/level-state-view.ts";
-import type { CacheMember } from "./cache/peers.ts";
+import type { CacheMember } from "./cache/group.ts";
 import { ProgramLoads } from "./cache/program-loads.ts";
-import { authoritiesOf, hostOf, httpOptionsOf, limitsOf } from "./from-config.ts";
+import { authoritiesOf, hostOf, httpOptionsOf, limitsOf, serviceOptionsOf } from "./from-config.ts";
 import { HttpServer } from "./http/server.ts";
 import { fieldsWithoutSecrets, withoutSecrets } from "./service/auth/secret.ts";
 import type { Backend } from "./service/backend.ts";
+import { Service } from "./service/service.ts";
 import { certificateFamily, describeTls } from "./status/certificates.ts";
 import { createMetrics } from "./status/metrics.ts";
 import { checkReadiness, describeStatus, hangDetail } from "./status/status.ts";
@@ -72,6 +73,7 @@ class IngressThread implements RunningActor, Backend {
   readonly #pump: Pump<IngressInput>;
   readonly #timers: Timers;
   readonly #watchdog: Watchdog;
+  readonly #service: Service;
   readonly #http: HttpServer;
   readonly #raft: Edge<RaftToIngress, IngressToRaft>;
   readonly #store: Edge<StoreToIngress, IngressToStore>;
@@ -104,7 +106,8 @@ class IngressThread implements RunningActor, Backend {
       else context.supervisor.log("error", hangDetail(hung), { hung: hung.join() });
     });
     this.#nodes = new NodeCallers(authoritiesOf(config.peerTls));
-    this.#http = new HttpServer(this, httpOptionsOf(config));
+    this.#service = new Service(this, serviceOptionsOf(config));
+    this.#http = new HttpServer(this.#service, httpOptionsOf(config));
     this.#raft = context.edge<RaftToIngress, IngressToRaft>("raft");
     this.#store = context.edge<StoreToIngress, IngressToStore>("store");
     this.#raft.onMessages((messages) => {
@@ -129,6 +132,7 @@ class IngressThread implements RunningActor, Backend {
   async stop(): Promise<void> {
     const deadlineMs = performance.now() + ingressDefaults.stopGraceMs;
     this.#pump.push({ kind: "stop", deadlineMs });
+    this.#service.stop();
     await this.#http.stop(ingressDefaults.stopGraceMs + 10 * ingressDefaults.tickMs);
     this.#end();
     await this.#views;
@@ -172,7 +176,7 @@ class IngressThread implements RunningActor, Backend {
       this.#raft.send(effects.toRaft);
       this.#store.send(effects.toStore);
       for (const { ticket, outcome, milestones } of effects.answers) ticket.onOutcome(outcome, milestones);
-      this.#http.wake();
+      this.#service.wake();
       // Some answers have begun a watch, and no other turn may follow.
       this.#showAwaiting(appliedIndex);
       if (isHeldBack && this.#seenIndex() > appliedIndex) this.#pump.push({ kind: "stateMoved" });
@@ -201,7 +205,7 @@ class IngressThread implements RunningActor, Backend {
    * unnoticed.
    */
   #showAwaiting(seenIndex: number): void {
-    const awaitsState = this.#ingress.awaitsState || this.#http.isWatched;
+    const awaitsState = this.#ingress.awaitsState || this.#service.watches.isWatched;
     if (awaitsState === this.#awaitsState) return;
     this.#awaitsState = awaitsState;
     const { board } = this.#context;
@@ -231,10 +235,11 @@ class IngressThread implements RunningActor, Backend {
     return this.#ingress.settings;
   }
 
-  nodeAt(socket: Socket): string | undefined {
+  nodeAt(connection: object): string | undefined {
+    if (!(connection instanceof Socket)) return undefined;
     const { members } = this.#ingress.node.leadership.configuration;
     const hosts = Object.entries(members).map(([id, { raftAddr }]) => [id, hostOf(raftAddr)] as const);
-    return this.#nodes.idOf(socket, hosts);
+    return this.#nodes.idOf(connection, hosts);
   }
 
   revokedNodes(): readonly string[] | undefined {
@@ -319,8 +324,8 @@ class IngressThread implements RunningActor, Backend {
       pendingRequests: () => this.#ingress.pending,
       commandsInFlight: () => this.#ingress.inFlight,
       connections: () => this.#http.connections,
-      watches: () => this.#http.watches,
-      caches: () => this.#http.caches,
+      watches: () => this.#service.watches.counts,
+      caches: () => this.#service.caches.counts,
     });
   }
 

@@ -81,6 +81,17 @@ describe("the tidy check", () => {
     expect(whys("src/cli/a.ts", `${header}const a = await import("../raft/step.ts");\n`)).to.have.length(1);
   });
 
+  it("keeps HTTP out of the service, and the backend out of HTTP", () => {
+    const from = (path: string, file: string): readonly string[] =>
+      whys(`src/server/${file}`, `${header}import type { A } from "${path}";\n`);
+    expect(from("../http/a.ts", "service/a.ts")).to.deep.equal([
+      "5: server/service may not import types of server/http",
+    ]);
+    expect(from("node:http", "service/a.ts")).to.deep.equal(["5: server/service may not import node:http"]);
+    expect(from("../service/backend.ts", "http/a.ts")).to.have.length(1);
+    expect(from("../service/service.ts", "http/a.ts")).to.deep.equal([]);
+  });
+
   it("rejects every import that points up the table of folders, types included", () => {
     const topDown = ["cli", "cluster", "server", "actors/store", "storage", "client", "kv", "raft", "base"];
     for (const [at, lower] of topDown.entries()) {

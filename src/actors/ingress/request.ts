@@ -25,7 +25,7 @@ export type MemberChange = MemberEdit & {
   readonly caller?: string;
 };
 
-type MemberEdit =
+export type MemberEdit =
   | { readonly kind: "join"; readonly member: JoiningMember }
   | { readonly kind: "remove"; readonly nodeId: string }
   | { readonly kind: "promote"; readonly nodeId: string }

@@ -5,7 +5,7 @@
  * Each node sees for itself who is away. Where nodes differ in that, a key is loaded once more.
  */
 
-import type { CacheMember, ForgetAsk, PeerAsk } from "./peers.ts";
+import type { CacheMember, ForgetAsk, PeerAsk } from "./group.ts";
 import { OwedKeys } from "./pending-invalidations.ts";
 
 /** `ended`: nobody listens there, and nothing is remembered. */

@@ -71,3 +71,23 @@ export function emptyTally(): GroupTally {
     evictions: 0,
   };
 }
+
+export interface CacheMember {
+  readonly id: string;
+  /** `host:port`. */
+  readonly httpAddr: string;
+}
+
+/** What a request to another node is about. */
+export interface PeerAsk {
+  readonly group: string;
+  readonly key: string;
+  /** The caller's, which goes along; undefined when it has sent none. */
+  readonly authorization: string | undefined;
+}
+
+/** What another node is to forget. */
+export interface ForgetAsk extends PeerAsk {
+  /** All keys of the group, and not this one alone. */
+  readonly isWholeGroup?: true;
+}

@@ -19,7 +19,8 @@ export interface GroupParts {
   readonly documents: SettingsView;
   readonly programCaches: readonly ProgramCache[];
   readonly loadFromProgram: LoadFromProgram;
-  readonly view: () => StateView | undefined;
+  /** Throws TOO_STALE while the state is not open. */
+  readonly view: () => StateView;
   readonly peers: Peers;
   readonly caller: HttpCaller;
   /** As `originUrl` gives them. */

@@ -5,9 +5,9 @@
 
 import { Loads, within } from "../../base/cache/loads.ts";
 import { type CacheBounds, join, type Loaded, ReadThrough } from "../../base/cache/read-through.ts";
-import type { CacheAnswer, CacheAsk, Group, GroupCounts, GroupTally } from "./group.ts";
+import type { CacheAnswer, CacheAsk, CacheMember, Group, GroupCounts, GroupTally } from "./group.ts";
 import { HotKeys } from "./hot-keys.ts";
-import type { CacheMember, Peers } from "./peers.ts";
+import type { Peers } from "./peers.ts";
 import { type Content, loadedOf, type Source } from "./source.ts";
 
 export interface OwnedGroupOptions extends Omit<CacheBounds, "missingMs"> {

@@ -3,11 +3,14 @@
  * The credentials with which a cache authenticates to the caches of other members.
  */
 
+import type { TokenMode } from "../../actors/protocol/config.ts";
 import { TokenFile } from "../../base/tls/token-file.ts";
-import type { HttpOptions } from "../http/exchange/options.ts";
 import type { HttpAnswer } from "./http-call.ts";
 
-export interface PeerCredentialOptions extends Pick<HttpOptions, "tokens" | "nodeToken" | "nodeTokenFile"> {
+export interface PeerCredentialOptions {
+  readonly tokens: TokenMode;
+  readonly nodeToken?: string | undefined;
+  readonly nodeTokenFile?: string | undefined;
   readonly warn: (message: string) => void;
 }
 

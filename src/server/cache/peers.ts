@@ -11,16 +11,11 @@ import { isErrorCode } from "../../base/errors/codes.ts";
 import type { PortTls, TlsPort } from "../../base/tls/mode.ts";
 import { isPlainAnswer, NodeAgents } from "../../base/tls/node-agents.ts";
 import { AwayMembers, type Sign } from "./down-members.ts";
+import type { CacheMember, ForgetAsk, PeerAsk } from "./group.ts";
 import { CallError, type HttpAnswer, type HttpCall, HttpCaller, keptConnections } from "./http-call.ts";
 import { escapedKey } from "./key.ts";
 import { credentialAdvice, isRejected, type PeerCredentialOptions, PeerCredentials } from "./peer-credentials.ts";
 import { defaultContentType, type Metadata } from "./source.ts";
-
-export interface CacheMember {
-  readonly id: string;
-  /** `host:port`. */
-  readonly httpAddr: string;
-}
 
 export interface PeerOptions extends PeerCredentialOptions {
   readonly nodeId: string;
@@ -29,20 +24,6 @@ export interface PeerOptions extends PeerCredentialOptions {
   readonly members: () => readonly CacheMember[];
   /** Of this node's ports: other nodes are asked as they ask it. */
   readonly credentialsOf: (port: TlsPort) => PortTls;
-}
-
-/** What a request to another node is about. */
-export interface PeerAsk {
-  readonly group: string;
-  readonly key: string;
-  /** The caller's, which goes along; undefined when it has sent none. */
-  readonly authorization: string | undefined;
-}
-
-/** What another node is to forget. */
-export interface ForgetAsk extends PeerAsk {
-  /** All keys of the group, and not this one alone. */
-  readonly isWholeGroup?: true;
 }
 
 /** What an owner is asked for. */

@@ -3,7 +3,7 @@
  * What a member that does not answer is to forget once it does.
  */
 
-import type { ForgetAsk, PeerAsk } from "./peers.ts";
+import type { ForgetAsk, PeerAsk } from "./group.ts";
 
 /** Of more keys, their groups are forgotten whole. */
 const keysMax = 10_000;

@@ -10,7 +10,6 @@
 import { KeptValues } from "../../base/cache/kept-values.ts";
 import type { StateView } from "../../kv/state-view.ts";
 import { checkedKey } from "../parse/fields.ts";
-import { openView } from "../service/reads.ts";
 import type { CacheAnswer, CacheAsk, Group, GroupCounts, GroupTally } from "./group.ts";
 import { keyBytes } from "./key.ts";
 
@@ -29,11 +28,11 @@ interface KeptRecord {
 
 export class StoreGroup implements Group {
   readonly #options: StoreGroupOptions;
-  readonly #view: () => StateView | undefined;
+  readonly #view: () => StateView;
   readonly #tally: GroupTally;
   readonly #kept: KeptValues<KeptRecord>;
 
-  constructor(options: StoreGroupOptions, view: () => StateView | undefined, tally: GroupTally) {
+  constructor(options: StoreGroupOptions, view: () => StateView, tally: GroupTally) {
     this.#options = options;
     this.#view = view;
     this.#tally = tally;
@@ -46,7 +45,7 @@ export class StoreGroup implements Group {
   }
 
   read({ key }: CacheAsk): CacheAnswer {
-    const view = openView(this.#view());
+    const view = this.#view();
     const kept = this.#kept.get(key);
     if (kept !== undefined && kept.revision === view.revision()) return this.#hit(kept);
     const { prefix, keyBytesMax } = this.#options;

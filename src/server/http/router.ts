@@ -5,61 +5,37 @@
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Credentials } from "../../base/tls/credentials.ts";
-import type { NamedCounts } from "../cache/groups.ts";
-import type { Backend } from "../service/backend.ts";
+import type { Service } from "../service/service.ts";
+import { Context, type ExchangeCall, type Target } from "./context.ts";
 import { AuditLog, abandoned } from "./exchange/audit.ts";
 import type { Exchange } from "./exchange/exchange.ts";
 import type { HttpOptions } from "./exchange/options.ts";
-import { PendingRequests } from "./exchange/pending-requests.ts";
 import { type CurrentClusterId, identifyCluster } from "./guard/cluster-id.ts";
 import { Guard } from "./guard/guard.ts";
 import { answerPreflight, isPreflight } from "./guard/preflight.ts";
-import { createSubjects, type Subjects } from "./handlers.ts";
-import { type Endpoint, findRoute, type Target } from "./routes.ts";
-import type { WatchCounts } from "./watch/watches.ts";
+import { type Scheme, Schemes } from "./guard/schemes.ts";
+import { findRoute, type GuardedEndpoint } from "./routes.ts";
 
 const nothingHere = "there is nothing at this path; keys are at /key/<key>, members at /cluster/members";
 
 export class Router {
-  readonly #requests: PendingRequests;
+  readonly #service: Service;
+  readonly #context: Context;
   readonly #guard: Guard;
   readonly #audit: AuditLog;
-  readonly #subjects: Subjects;
+  readonly #schemes = new Schemes();
   readonly #clusterId: CurrentClusterId;
 
-  constructor(backend: Backend, options: HttpOptions) {
-    this.#requests = new PendingRequests(backend, options);
+  constructor(service: Service, options: HttpOptions) {
+    this.#service = service;
+    this.#context = new Context(service, options);
     this.#guard = new Guard(options);
-    this.#audit = new AuditLog(backend);
-    this.#subjects = createSubjects(this.#requests);
-    this.#clusterId = () => (backend.isFounding() ? null : options.clusterId);
+    this.#audit = new AuditLog(service.log);
+    this.#clusterId = () => service.clusterId;
   }
 
-  get watches(): WatchCounts {
-    return this.#subjects.watches.counts;
-  }
-
-  get caches(): readonly NamedCounts[] {
-    return this.#subjects.caches.counts;
-  }
-
-  /** From now on requests about data and members are refused, connections end with their answers, and watches end. */
   stop(): void {
-    this.#requests.stop();
-    this.#subjects.watches.stop();
-    this.#subjects.caches.stop();
     this.#audit.flush();
-  }
-
-  /** Whether anybody wants to hear of every change. */
-  get isWatched(): boolean {
-    return this.#subjects.watches.isWatched;
-  }
-
-  /** The state may have moved on: whoever watches it is to see. Costs nothing when it has not. */
-  wake(): void {
-    this.#requests.access.closeRevokedStreams();
-    this.#subjects.watches.wake();
   }
 
   /** Of this port. */
@@ -69,20 +45,30 @@ export class Router {
 
   /** Answers the request, at once or later; never throws. */
   onRequest(exchange: Exchange): void {
-    exchange.closing ||= this.#requests.stopping;
+    exchange.closing ||= this.#service.stopping;
     exchange.audit = this.#audit.logIfDenied;
     try {
       exchange.origin = this.#guard.admit(exchange.request);
       this.#dispatch(exchange);
     } catch (error) {
-      this.#requests.fail(exchange, error);
+      this.#service.fail(exchange, error);
     }
   }
 
   /** The client is gone, or has been answered otherwise. */
   abandon(exchange: Exchange): void {
     exchange.audit?.(exchange, abandoned);
-    this.#requests.abandon(exchange);
+    exchange.answered = true;
+    exchange.releaseBody?.();
+    this.#service.cancel(exchange);
+  }
+
+  redirect(exchange: Exchange, httpAddr: string): void {
+    const { socket, url = "/" } = exchange.request;
+    const sendOn = (scheme: Scheme): void => exchange.send(307, ["Location", `${scheme}://${httpAddr}${url}`], "");
+    // A cluster goes from plain connections to TLS by way of both.
+    if (this.#context.options.tls.mode === "off") return sendOn("http");
+    this.#schemes.for(httpAddr, socket).then(sendOn, (error: unknown) => this.#service.fail(exchange, error));
   }
 
   #dispatch(exchange: Exchange): void {
@@ -93,7 +79,7 @@ export class Router {
       throw new BalsaError("BAD_REQUEST", "only HTTP/1.0 and HTTP/1.1 are spoken here");
     if (url.charCodeAt(0) !== 0x2f) throw new BalsaError("BAD_REQUEST", "the request target is not a path");
     if (isPreflight(request)) return answerPreflight(exchange);
-    const { tokens } = this.#requests.options;
+    const { tokens } = this.#context.options;
     // Where tokens are required, only authenticated callers learn the cluster id.
     if (tokens !== "required") identifyCluster(exchange, this.#clusterId);
     const mark = url.indexOf("?");
@@ -108,17 +94,20 @@ export class Router {
       const allowed = [...endpoints.keys()].join(", ");
       return exchange.refuse("METHOD_NOT_ALLOWED", `this path takes ${allowed}`, ["Allow", allowed]);
     }
-    const { access } = this.#requests;
+    if (endpoint.scope === "none") return endpoint.handler(this.#context, exchange, query);
     const target = { path, query, id: found.id };
-    if (access.admit(exchange, endpoint.right)) return this.#onAdmitted(exchange, endpoint, target);
-    access.admitLater(exchange, endpoint.right, () => this.#onAdmitted(exchange, endpoint, target));
+    const call = this.#service.auth.authenticate(exchange);
+    if (call !== undefined) return this.#onCall(call, endpoint, target);
+    this.#service.auth.authenticateLater(exchange, (lateCall) => this.#onCall(lateCall, endpoint, target));
   }
 
-  #onAdmitted(exchange: Exchange, endpoint: Endpoint, target: Target): void {
-    const { tokens } = this.#requests.options;
-    if (tokens === "required" && endpoint.right !== "none") identifyCluster(exchange, this.#clusterId);
-    if (endpoint.right === "admin" && isAudited(exchange.request.method, target.path)) this.#audit.follow(exchange);
-    endpoint.answer(this.#subjects, exchange, target);
+  #onCall(call: ExchangeCall, { scope, handler }: GuardedEndpoint, target: Target): void {
+    const exchange = call.request;
+    // 403 comes before any error in the query or the body.
+    call.precheck(scope);
+    if (this.#context.options.tokens === "required") identifyCluster(exchange, this.#clusterId);
+    if (scope === "admin" && isAudited(exchange.request.method, target.path)) this.#audit.follow(exchange);
+    handler(this.#context, call, target);
   }
 }
 

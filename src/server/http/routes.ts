@@ -4,50 +4,51 @@
  */
 
 import type { IncomingMessage } from "node:http";
-import type { Right } from "../service/auth/access.ts";
+import type { Scope } from "../service/auth/access.ts";
+import { getBackup } from "./admin/backups.ts";
+import {
+  createMember,
+  deleteMember,
+  joinMember,
+  listMembers,
+  promoteMember,
+  removeMember,
+  transferLeadership,
+  updateMember,
+} from "./admin/members.ts";
+import { getLiveness, getMetrics, getReadiness, getStatus } from "./admin/status.ts";
+import { createToken, listTokens, revokeToken } from "./admin/tokens.ts";
+import { deleteGroup, getGroup, listGroups, putGroup } from "./cache/groups.ts";
+import { getCacheValue, invalidateCacheValue } from "./cache/reads.ts";
+import { type Context, type ExchangeCall, type Target } from "./context.ts";
 import type { Exchange } from "./exchange/exchange.ts";
-import type { Subjects } from "./handlers.ts";
+import { type Method, withHead } from "./exchange/message.ts";
+import { listKeys } from "./keys/key-lists.ts";
+import { getKey } from "./keys/key-reads.ts";
+import { getLease, grantLease, keepLeaseAlive, listLeases, revokeLease } from "./leases/leases.ts";
+import { watchKeys } from "./watch/watches.ts";
+import { compactHistory, deleteKey, deleteRange, putKey, putKeys } from "./writes/key-writes.ts";
+import { openWriteSession } from "./writes/sessions.ts";
+import { runTransaction } from "./writes/transactions.ts";
 
-/** In the order in which `knownMethods` names them. */
-const routeMethods = ["GET", "PUT", "DELETE", "POST", "PATCH"] as const;
-
-type Method = (typeof routeMethods)[number];
-
-/** Where a request was sent. */
-export interface Target {
-  readonly path: string;
-  /** What follows the `?`. */
-  readonly query: string;
-  /** What stands for `:id` in the path, as it was sent; empty where the path has none. */
-  readonly id: string;
+/** `scope` only decides what is rejected early, and what is audited. The service checks the permissions. */
+export interface GuardedEndpoint {
+  readonly scope: Scope;
+  readonly handler: (context: Context, call: ExchangeCall, target: Target) => void;
 }
 
-export type Handler = (subjects: Subjects, exchange: Exchange, target: Target) => void;
-
-/** A handler, and the right that a request needs to come to it. */
-export interface Endpoint {
-  readonly right: Right;
-  readonly answer: Handler;
+/** Its requests are not authenticated. Without a call, its handler can use only the probes of the service. */
+interface OpenEndpoint {
+  readonly scope: "none";
+  readonly handler: (context: Context, exchange: Exchange, query: string) => void;
 }
 
-/** For everybody. */
-function open(answer: Handler): Endpoint {
-  return { right: "none", answer };
-}
+type Endpoint = GuardedEndpoint | OpenEndpoint;
 
-/** For who may see how the node and its cluster are. */
-function observe(answer: Handler): Endpoint {
-  return { right: "observe", answer };
-}
-
-function admin(answer: Handler): Endpoint {
-  return { right: "admin", answer };
-}
-
-/** The request is judged once it is decoded (`Access.require`): until then nothing is answered to a token. */
-function data(answer: Handler): Endpoint {
-  return { right: "data", answer };
-}
+const open = (handler: OpenEndpoint["handler"]): Endpoint => ({ scope: "none", handler });
+const observe = (handler: GuardedEndpoint["handler"]): Endpoint => ({ scope: "observe", handler });
+const admin = (handler: GuardedEndpoint["handler"]): Endpoint => ({ scope: "admin", handler });
+const data = (handler: GuardedEndpoint["handler"]): Endpoint => ({ scope: "data", handler });
 
 interface RouteEntry {
   /** Who takes GET takes HEAD. */
@@ -58,118 +59,32 @@ interface RouteEntry {
 
 /** By path. `:id` stands for one segment, and a last `/*` for all that follows, if anything does. */
 const table: Readonly<Record<`/${string}`, RouteEntry>> = {
-  "/key/*": {
-    methods: {
-      GET: data(({ keyReads }, exchange, { path, query }) => keyReads.onRequest(exchange, path, query)),
-      PUT: data(({ keyWrites }, exchange, { path, query }) => keyWrites.onKey(exchange, "PUT", path, query)),
-      DELETE: data(({ keyWrites }, exchange, { path, query }) => keyWrites.onKey(exchange, "DELETE", path, query)),
-    },
-  },
-  "/key": {
-    methods: { POST: data(({ keyWrites }, exchange, { query }) => keyWrites.onPairs(exchange, query)) },
-  },
-  "/keys": {
-    methods: {
-      GET: data(({ keyLists }, exchange, { query }) => keyLists.onRequest(exchange, query)),
-      DELETE: data(({ keyWrites }, exchange, { query }) => keyWrites.onDeleteRange(exchange, query)),
-    },
-  },
-  "/txn": {
-    methods: { POST: data(({ transactions }, exchange, { query }) => transactions.onRequest(exchange, query)) },
-  },
-  "/compact": {
-    methods: { POST: admin(({ keyWrites }, exchange, { query }) => keyWrites.onCompact(exchange, query)) },
-  },
-  "/lease": {
-    methods: {
-      GET: data(({ leases }, exchange, { query }) => leases.onList(exchange, query)),
-      POST: data(({ leases }, exchange, { query }) => leases.onGrant(exchange, query)),
-    },
-  },
-  "/lease/:id": {
-    methods: {
-      GET: data(({ leases }, exchange, { id, query }) => leases.onGet(exchange, id, query)),
-      DELETE: data(({ leases }, exchange, { id, query }) => leases.onRevoke(exchange, id, query)),
-    },
-  },
-  "/lease/:id/keepalive": {
-    methods: { POST: data(({ leases }, exchange, { id, query }) => leases.onKeepAlive(exchange, id, query)) },
-  },
-  "/session": {
-    methods: { POST: data(({ writeSessions }, exchange, { query }) => writeSessions.onOpen(exchange, query)) },
-  },
-  "/watch": {
-    methods: { GET: data(({ watches }, exchange, { query }) => watches.onRequest(exchange, query)) },
-  },
-  "/join": {
-    methods: { POST: admin(({ members }, exchange, { query }) => members.onJoin(exchange, query)) },
-  },
-  "/remove": {
-    methods: { POST: admin(({ members }, exchange, { query }) => members.onRemove(exchange, query)) },
-  },
-  "/cluster/members": {
-    methods: {
-      GET: observe(({ members }, exchange, { query }) => members.onList(exchange, query)),
-      POST: admin(({ members }, exchange, { query }) => members.onCreate(exchange, query)),
-    },
-    observes: true,
-  },
-  "/cluster/members/:id": {
-    methods: {
-      PATCH: admin(({ members }, exchange, { id, query }) => members.onUpdate(exchange, id, query)),
-      DELETE: admin(({ members }, exchange, { id, query }) => members.onDelete(exchange, id, query)),
-    },
-  },
-  "/cluster/members/:id/promote": {
-    methods: { POST: admin(({ members }, exchange, { id, query }) => members.onPromote(exchange, id, query)) },
-  },
-  "/cluster/transfer": {
-    methods: { POST: admin(({ members }, exchange, { query }) => members.onTransfer(exchange, query)) },
-  },
-  "/status": {
-    methods: { GET: observe(({ node }, exchange, { query }) => node.onStatus(exchange, query)) },
-    observes: true,
-  },
-  "/livez": {
-    methods: { GET: open(({ node }, exchange, { query }) => node.onLive(exchange, query)) },
-    observes: true,
-  },
-  "/readyz": {
-    methods: { GET: open(({ node }, exchange, { query }) => node.onReady(exchange, query)) },
-    observes: true,
-  },
-  "/metrics": {
-    methods: { GET: observe(({ node }, exchange, { query }) => node.onMetrics(exchange, query)) },
-    observes: true,
-  },
-  "/snapshot": {
-    methods: { GET: admin(({ backups }, exchange, { query }) => backups.onRequest(exchange, query)) },
-  },
-  "/token": {
-    methods: {
-      GET: admin(({ tokens }, exchange, { query }) => tokens.onList(exchange, query)),
-      POST: admin(({ tokens }, exchange, { query }) => tokens.onCreate(exchange, query)),
-    },
-  },
-  "/token/:id": {
-    methods: { DELETE: admin(({ tokens }, exchange, { id, query }) => tokens.onRevoke(exchange, id, query)) },
-  },
-  "/_geecache/*": {
-    methods: {
-      GET: data(({ caches }, exchange, { path, query }) => caches.onGet(exchange, path, query)),
-      DELETE: data(({ caches }, exchange, { path, query }) => caches.onForget(exchange, path, query)),
-    },
-  },
-  "/cache": {
-    methods: { GET: observe(({ caches }, exchange, { query }) => caches.onList(exchange, query)) },
-  },
-  "/cache/:id": {
-    methods: {
-      GET: observe(({ caches }, exchange, { id, query }) => caches.onShow(exchange, id, query)),
-      PUT: admin(({ groupWrites }, exchange, { id, query }) => groupWrites.onPut(exchange, id, query)),
-      DELETE: admin(({ groupWrites }, exchange, { id, query }) => groupWrites.onDelete(exchange, id, query)),
-    },
-  },
+  "/key/*": { methods: { GET: data(getKey), PUT: data(putKey), DELETE: data(deleteKey) } },
+  "/key": { methods: { POST: data(putKeys) } },
+  "/keys": { methods: { GET: data(listKeys), DELETE: data(deleteRange) } },
+  "/txn": { methods: { POST: data(runTransaction) } },
+  "/compact": { methods: { POST: admin(compactHistory) } },
+  "/lease": { methods: { GET: data(listLeases), POST: data(grantLease) } },
+  "/lease/:id": { methods: { GET: data(getLease), DELETE: data(revokeLease) } },
+  "/lease/:id/keepalive": { methods: { POST: data(keepLeaseAlive) } },
+  "/session": { methods: { POST: data(openWriteSession) } },
+  "/watch": { methods: { GET: data(watchKeys) } },
+  "/join": { methods: { POST: admin(joinMember) } },
+  "/remove": { methods: { POST: admin(removeMember) } },
+  "/cluster/members": { methods: { GET: observe(listMembers), POST: admin(createMember) }, observes: true },
+  "/cluster/members/:id": { methods: { PATCH: admin(updateMember), DELETE: admin(deleteMember) } },
+  "/cluster/members/:id/promote": { methods: { POST: admin(promoteMember) } },
+  "/cluster/transfer": { methods: { POST: admin(transferLeadership) } },
+  "/status": { methods: { GET: observe(getStatus) }, observes: true },
+  "/livez": { methods: { GET: open(getLiveness) }, observes: true },
+  "/readyz": { methods: { GET: open(getReadiness) }, observes: true },
+  "/metrics": { methods: { GET: observe(getMetrics) }, observes: true },
+  "/snapshot": { methods: { GET: admin(getBackup) } },
+  "/token": { methods: { GET: admin(listTokens), POST: admin(createToken) } },
+  "/token/:id": { methods: { DELETE: admin(revokeToken) } },
+  "/_geecache/*": { methods: { GET: data(getCacheValue), DELETE: data(invalidateCacheValue) } },
+  "/cache": { methods: { GET: observe(listGroups) } },
+  "/cache/:id": { methods: { GET: observe(getGroup), PUT: admin(putGroup), DELETE: admin(deleteGroup) } },
 };
 
 export interface Route {
@@ -190,9 +105,9 @@ interface Pattern {
 }
 
 /** Every way into the node: for the test that tries each with each kind of token. */
-export function everyEndpoint(): readonly { readonly path: string; readonly method: string; readonly right: Right }[] {
+export function everyEndpoint(): readonly { readonly path: string; readonly method: string }[] {
   return Object.entries(table).flatMap(([path, { methods }]) =>
-    Object.entries(methods).map(([method, { right }]) => ({ path, method, right })),
+    Object.keys(methods).map((method) => ({ path, method })),
   );
 }
 
@@ -209,18 +124,11 @@ for (const [path, { methods, observes = false }] of Object.entries(table)) {
   else byPath.set(path, route);
 }
 
-function withHead(method: string): readonly string[] {
-  return method === "GET" ? [method, "HEAD"] : [method];
-}
-
 /** Its root belongs to it, unless that has an entry of its own. */
 function addSubtree(root: string, route: Route): void {
   subtrees.push({ prefix: `${root}/`, found: { route, id: "" } });
   if (!Object.hasOwn(table, root)) byPath.set(root, route);
 }
-
-/** What any path takes, for a request whose path was not read. */
-export const knownMethods: string = routeMethods.flatMap(withHead).join(", ");
 
 export interface Found {
   readonly route: Route;

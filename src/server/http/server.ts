@@ -8,8 +8,7 @@ import { type Socket, Server as TcpServer } from "node:net";
 import { sleep } from "../../base/async/timer.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import type { Credentials } from "../../base/tls/credentials.ts";
-import type { NamedCounts } from "../cache/groups.ts";
-import type { Backend } from "../service/backend.ts";
+import type { Service } from "../service/service.ts";
 import { Meter } from "../status/meter.ts";
 import { Acceptor } from "./connection/acceptor.ts";
 import { type Arrival, Connection } from "./connection/connection.ts";
@@ -25,7 +24,6 @@ import { SlowRequests } from "./exchange/slow-requests.ts";
 import { type LaneOptions, openLane } from "./fast-path/lane.ts";
 import { Router } from "./router.ts";
 import { isObservation } from "./routes.ts";
-import type { WatchCounts } from "./watch/watches.ts";
 
 /** As many wait in the kernel to be accepted, if it allows that: one that finds no place there tries again only after 1 s. */
 const backlogMax = 4_096;
@@ -43,12 +41,12 @@ export class HttpServer {
   readonly #acceptor: Acceptor | null;
   readonly #sweeper: NodeJS.Timeout;
 
-  constructor(backend: Backend, options: HttpOptions) {
+  constructor(service: Service, options: HttpOptions) {
     this.#options = options;
-    this.#router = new Router(backend, options);
+    this.#router = new Router(service, options);
     this.#connections = new Connections(options);
-    const slow = new SlowRequests(options.slowRequestMs, (message, fields) => backend.warn(message, fields));
-    this.#accounts = { meter: this.meter, slow };
+    const slow = new SlowRequests(options.slowRequestMs, (message, fields) => service.log.warn(message, fields));
+    this.#accounts = { meter: this.meter, slow, router: this.#router };
     const server = createServer({
       maxHeaderSize: options.headerBytesMax,
       headersTimeout: options.headersTimeoutMs,
@@ -68,7 +66,7 @@ export class HttpServer {
     // A client may half-close the connection and still read its response. The property is undocumented, and node:http has
     // no public option for it. connection.test.ts fails if it stops working.
     Object.assign(server, { httpAllowHalfOpen: true });
-    this.#acceptor = this.#createAcceptor(server, backend);
+    this.#acceptor = this.#createAcceptor(server, service);
     server.on("request", (request, response) => this.#onArrival({ request, response, awaitsContinue: false }));
     server.on("checkContinue", (request, response) => this.#onArrival({ request, response, awaitsContinue: true }));
     server.on("checkExpectation", (request, response) => this.#onExpectation(request, response));
@@ -95,24 +93,6 @@ export class HttpServer {
     return this.#connections.size;
   }
 
-  get watches(): WatchCounts {
-    return this.#router.watches;
-  }
-
-  get caches(): readonly NamedCounts[] {
-    return this.#router.caches;
-  }
-
-  /** Whether a client of this node wants to hear of every change. */
-  get isWatched(): boolean {
-    return this.#router.isWatched;
-  }
-
-  /** The state may have moved on: called at every turn of the node. */
-  wake(): void {
-    this.#router.wake();
-  }
-
   /** Resolves with the port that is bound; rejects with a StartError that says in one line why not. */
   listen(host: string, port: number): Promise<number> {
     return new Promise((resolve, reject) => {
@@ -130,8 +110,8 @@ export class HttpServer {
   }
 
   /**
-   * Takes no more connections and refuses requests, waits until what is pending has been answered or `graceMs`
-   * milliseconds are over, then cuts what is left.
+   * Stops listening, waits up to `graceMs` for pending responses, then closes the remaining connections. The service must
+   * be stopped first: it rejects new requests and ends the watches.
    */
   async stop(graceMs: number): Promise<void> {
     clearInterval(this.#sweeper);
@@ -169,7 +149,7 @@ export class HttpServer {
     }
   }
 
-  #createAcceptor(server: Server, backend: Backend): Acceptor | null {
+  #createAcceptor(server: Server, service: Service): Acceptor | null {
     const { tls, peerAuthorities, handshakeTimeoutMs: timeoutMs } = this.#options;
     if (tls.mode === "off") {
       this.#openLanes(server);
@@ -181,7 +161,7 @@ export class HttpServer {
       {
         enter: (socket) => this.#onConnection(socket),
         replace: (before, after) => this.#connections.replace(before, after),
-        warn: (message, fields) => backend.warn(message, fields),
+        warn: (message, fields) => service.log.warn(message, fields),
       },
     );
   }

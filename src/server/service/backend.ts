@@ -3,7 +3,6 @@
  * What the answers to requests need of the node behind them. The ingress actor implements it; tests have a double.
  */
 
-import type { Socket } from "node:net";
 import type { IngressRequest, ReadinessCheck } from "../../actors/ingress/request.ts";
 import type { SettingsView } from "../../actors/ingress/settings.ts";
 import type { Ticket } from "../../actors/ingress/ticket.ts";
@@ -11,12 +10,11 @@ import type { LogFields } from "../../actors/runtime/context.ts";
 import type { WatchedActor } from "../../actors/runtime/watchdog.ts";
 import type { PortTls, TlsPort } from "../../base/tls/mode.ts";
 import type { StateView } from "../../kv/state-view.ts";
-import type { CacheMember } from "../cache/peers.ts";
-import type { SlowRequestFields } from "../http/exchange/slow-requests.ts";
+import type { CacheMember } from "../cache/group.ts";
 
 export interface Backend {
   /** The node at the other end of this connection, if its certificate has shown that it is one of the cluster. */
-  nodeAt(socket: Socket): string | undefined;
+  nodeAt(connection: object): string | undefined;
   /** The removed nodes whose certificates grant nothing; undefined when there are none. */
   revokedNodes(): readonly string[] | undefined;
   /** The state of this node; undefined until it is open. */
@@ -53,7 +51,7 @@ export interface Backend {
   readiness(): readonly ReadinessCheck[];
   metrics(): Promise<{ readonly contentType: string; readonly text: string }>;
   /** Something for the operator's eyes. */
-  warn(message: string, fields: SlowRequestFields): void;
+  warn(message: string, fields: LogFields): void;
   /** Who changed what of members, tokens and the like, and what came of it. */
   audit(message: string, fields: LogFields): void;
   /** The node cannot go on: a record that does not verify, a broken invariant. */

@@ -5,7 +5,7 @@
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Backend } from "./backend.ts";
-import { StateRefusal } from "./state-refusal.ts";
+import { StateRefusal } from "./errors.ts";
 
 /**
  * Milliseconds; below 0 when this node has not heard a leader. To be asked before the state is read, so that it is

@@ -3,18 +3,16 @@
  * Reads whose parts have to agree: how fresh the state must be, then one moment of it for all of them.
  */
 
-import type { Outcome } from "../../actors/ingress/request.ts";
+import type { IngressRequest } from "../../actors/ingress/request.ts";
 import { Semaphore } from "../../base/async/semaphore.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Asked } from "../../kv/permission.ts";
 import { MomentClosedError, type StateMoment, type StateView } from "../../kv/state-view.ts";
-import type { Exchange } from "../http/exchange/exchange.ts";
-import { parseMinRevision, parseTimeoutMs } from "../http/exchange/header.ts";
-import type { PendingRequests } from "../http/exchange/pending-requests.ts";
-import type { Level } from "../http/exchange/query.ts";
-import { compactedDetail } from "../http/exchange/refusal.ts";
+import type { Call } from "./auth/access.ts";
+import type { Backend } from "./backend.ts";
+import { type Dispatcher, linearizableRead } from "./dispatcher.ts";
+import { compactedDetail, StateRefusal } from "./errors.ts";
 import { ageOf } from "./freshness.ts";
-import { StateRefusal } from "./state-refusal.ts";
 
 /** Moments read at once: each keeps rows in memory on their way. */
 const readingMax = 8;
@@ -23,100 +21,111 @@ const giveWayMs = 1;
 /** A state that is replaced under a reader is read anew; it is not replaced often. */
 const attemptsMax = 3;
 
-/** What a read answers from. */
-export interface ReadMoment {
-  readonly moment: StateMoment;
-  /** What Balsa-Age-Ms says; below 0 nothing is said. */
+/** How fresh a read has to be, and who answers it. */
+export interface Level {
+  readonly stale: boolean;
+  /** Whether the leader's lease will do. */
+  readonly byLease: boolean;
+  /** Milliseconds; infinite when any age will do. */
+  readonly maxAgeMs: number;
+  readonly redirect: boolean;
+}
+
+/** Which state a result comes from. */
+export interface ReadHeader {
+  readonly revision: number;
+  /** The age of the state for a stale read. Negative for other reads, and if it is unknown. */
   readonly ageMs: number;
 }
 
-/** Reads and answers. May throw a BalsaError instead; called again when the state is replaced under it. */
-export type OnMoment = (read: ReadMoment) => Promise<void>;
-
-export interface MomentAsk {
-  readonly level: Level;
-  /** The revision that is to be read; undefined: as of now. */
-  readonly revision: number | undefined;
-  readonly onMoment: OnMoment;
-  /** What of the state it reads. Judged now, and again when it is read. */
-  readonly asked: Asked;
-  /** Whom it waits behind, where these are not the other reads. */
-  readonly turnstile?: Semaphore;
+/** One page of a listing, which the protocol encodes. */
+export interface PageSink<Item> {
+  readonly isFull: boolean;
+  add(item: Item): void;
 }
 
-interface PendingMoment {
+/** Reads and answers. May throw a BalsaError instead; called again when the state is replaced under it. */
+type OnMoment = (moment: StateMoment, ageMs: number) => Promise<void>;
+
+interface ViewRead {
   readonly level: Level;
-  readonly onMoment: OnMoment;
+  /** The revision that is to be read; undefined: as of now. */
+  readonly revision?: number | undefined;
+  /** What of the state it reads. Judged now, and again when it is read. */
   readonly asked: Asked;
-  readonly deadlineMs: number;
-  readonly turnstile: Semaphore;
+  /** For a stream: the semaphore that limits streams of its kind. Other reads share one semaphore. */
+  readonly streams?: Semaphore | undefined;
 }
 
 export class MomentReads {
-  readonly #requests: PendingRequests;
-  readonly #turnstile: Semaphore;
+  readonly #dispatcher: Dispatcher;
+  readonly #semaphore: Semaphore;
 
-  constructor(requests: PendingRequests) {
-    this.#requests = requests;
-    this.#turnstile = new Semaphore(readingMax, requests.options.connectionsMax);
+  constructor(dispatcher: Dispatcher) {
+    this.#dispatcher = dispatcher;
+    this.#semaphore = new Semaphore(readingMax, dispatcher.options.connectionsMax);
   }
 
   /** Reads once the state is as recent as asked. Throws BAD_REQUEST. */
-  submit(exchange: Exchange, { level, revision, onMoment, asked, turnstile = this.#turnstile }: MomentAsk): void {
-    this.#requests.access.require(exchange, asked);
-    const { backend, options } = this.#requests;
-    const { stale, byLease, redirect } = level;
-    const { headers } = exchange.request;
-    exchange.kind = "list";
-    const timeoutMs = parseTimeoutMs(headers, options.defaultTimeoutMs);
+  submit(call: Call, read: ViewRead, onMoment: OnMoment): void {
+    const { level, revision = 0, asked } = read;
+    call.authorize(asked);
+    const timeoutMs = this.#dispatcher.timeoutMsOf(call);
     // Alone, this node cannot know whether a revision that it has not reached lies in the future or is on its way.
-    const minRevision = Math.max(parseMinRevision(headers), stale ? (revision ?? 0) : 0);
-    const deadlineMs = exchange.startedAtMs + timeoutMs;
-    const answer = (_: Exchange, outcome: Outcome): void => {
-      if (outcome.kind === "readable") this.#begin(exchange, { level, onMoment, asked, deadlineMs, turnstile });
-    };
-    this.#requests.assertOpen();
-    const view = backend.view();
-    if (stale && view !== undefined && view.revision() >= minRevision) return answer(exchange, { kind: "readable" });
-    const request = byLease
-      ? ({ kind: "leaseRead", minRevision, redirect } as const)
-      : ({ kind: "read", stale, minRevision, redirect } as const);
-    this.#requests.submit(exchange, { answer }, request, timeoutMs);
+    const minRevision = Math.max(call.request.minRevision(), level.stale ? revision : 0);
+    this.#dispatcher.assertOpen();
+    const start = (): void => this.#start(call, read, call.request.startedAtMs + timeoutMs, onMoment);
+    const barrier = barrierFor(this.#dispatcher.backend, level, minRevision);
+    if (barrier === undefined) start();
+    else this.#dispatcher.wait(call, barrier, timeoutMs, start);
   }
 
-  #begin(exchange: Exchange, read: PendingMoment): void {
-    const { turnstile } = read;
-    const entered = turnstile.acquire();
-    if (entered === undefined)
+  #start(call: Call, read: ViewRead, deadlineMs: number, onMoment: OnMoment): void {
+    const semaphore = read.streams ?? this.#semaphore;
+    const acquired = semaphore.acquire();
+    if (acquired === undefined)
       throw new BalsaError("OVERLOADED", "this node makes as many lists and streams as it takes");
-    entered
-      .then(() => this.#read(exchange, read))
-      .catch((error: unknown) => this.#requests.fail(exchange, error))
-      .finally(() => turnstile.release());
+    acquired
+      .then(() => this.#read(call, read, deadlineMs, onMoment))
+      .catch((error: unknown) => this.#dispatcher.fail(call.request, error))
+      .finally(() => semaphore.release());
   }
 
-  async #read(exchange: Exchange, { level, deadlineMs, onMoment, asked }: PendingMoment): Promise<void> {
+  async #read(call: Call, read: ViewRead, deadlineMs: number, onMoment: OnMoment): Promise<void> {
     if (performance.now() > deadlineMs)
       throw new BalsaError("OVERLOADED", "the read waited behind others until its time ran out");
-    for (let attempt = 1; isOpen(exchange); attempt++) {
-      this.#requests.access.require(exchange, asked);
-      if (level.stale) this.#requests.access.requireCurrent(exchange);
+    for (let attempt = 1; call.request.isOpen; attempt++) {
+      call.authorize(read.asked);
+      if (read.level.stale) call.requireCurrent();
+      const onStreamEnd = read.streams === undefined ? undefined : call.abortOnRevocation();
       try {
-        return await withMoment(this.#requests, level, onMoment);
+        return await withMoment(this.#dispatcher.backend, read.level, onMoment);
       } catch (error) {
         if (!(error instanceof MomentClosedError) || attempt === attemptsMax) throw asRefusal(error);
+      } finally {
+        onStreamEnd?.();
       }
     }
   }
 }
 
+/** What a read must wait for. Undefined if this node's state can be read now. */
+export function barrierFor(backend: Backend, level: Level, minRevision: number): IngressRequest | undefined {
+  const { stale, byLease, redirect } = level;
+  if (byLease) return { kind: "leaseRead", minRevision, redirect };
+  if (!stale && minRevision === 0 && !redirect) return linearizableRead;
+  const view = stale ? backend.view() : undefined;
+  if (view !== undefined && (minRevision === 0 || view.revision() >= minRevision)) return undefined;
+  return { kind: "read", stale, minRevision, redirect };
+}
+
 /** Opens a moment for `onMoment` and closes it afterwards. Throws TOO_STALE. */
-export async function withMoment({ backend }: PendingRequests, level: Level, onMoment: OnMoment): Promise<void> {
+async function withMoment(backend: Backend, level: Level, onMoment: OnMoment): Promise<void> {
   const view = openView(backend.view());
   const ageMs = level.stale ? ageOf(backend, level.maxAgeMs) : -1;
   const moment = view.moment();
   try {
-    await onMoment({ moment, ageMs });
+    await onMoment(moment, ageMs);
   } finally {
     await moment.close();
   }
@@ -139,27 +148,15 @@ export function readableRevision(moment: StateMoment, revision: number | undefin
   }
 }
 
-/** Balsa-Revision, and Balsa-Age-Ms where it is to be said. */
-export function momentHeaders(revision: number, ageMs: number): string[] {
-  const headers = ["Balsa-Revision", String(revision)];
-  if (ageMs >= 0) headers.push("Balsa-Age-Ms", String(ageMs));
-  return headers;
-}
-
 /**
  * Lets everything else that waits on this thread go first. While requests wait for the node behind, it waits for a
  * moment more: their way leads over a dozen threads, which want the processors that a listing would keep busy.
  */
-export function giveWay({ waiting }: Pick<PendingRequests, "waiting">): Promise<void> {
+export function giveWay({ waiting }: Pick<Dispatcher, "waiting">): Promise<void> {
   return new Promise((resolve) => {
     if (waiting === 0) setImmediate(resolve);
     else setTimeout(resolve, giveWayMs);
   });
-}
-
-/** Whether there is still somebody to answer. */
-export function isOpen({ answered, request }: Exchange): boolean {
-  return !answered && !request.socket.destroyed;
 }
 
 export function openView(view: StateView | undefined): StateView {

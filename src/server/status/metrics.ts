@@ -13,7 +13,7 @@ import {
   histogramBounds,
 } from "../../actors/runtime/shared-counters.ts";
 import type { NamedCounts } from "../cache/groups.ts";
-import type { WatchCounts } from "../http/watch/watches.ts";
+import type { WatchCounts } from "../service/watch/hub.ts";
 import { backupAgeMs } from "./backup-age.ts";
 import { cacheFamilies } from "./cache-metrics.ts";
 import type { Family, Sample } from "./family.ts";

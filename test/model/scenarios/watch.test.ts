@@ -7,6 +7,7 @@ import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { afterRevision, type ChangePosition } from "../../../src/kv/rows/keys.ts";
 import { rangeOfPrefix } from "../../../src/kv/transaction.ts";
+import { EventStream } from "../../../src/server/http/watch/event.ts";
 import { Backlogs } from "../../../src/server/service/watch/backlogs.ts";
 import { PastRoom } from "../../../src/server/service/watch/catch-up-budget.ts";
 import { WatchFeed } from "../../../src/server/service/watch/feed.ts";
@@ -47,10 +48,9 @@ function watchAfter(after: ChangePosition): { readonly sink: SinkDouble; readonl
     key: null,
     range: rangeOfPrefix(Buffer.from("")),
     after: null,
-    previous: false,
     maxAgeMs: Number.POSITIVE_INFINITY,
   };
-  const watcher = new Watcher(ask, after, sink, backlogs, { events: 0, lagged: 0 });
+  const watcher = new Watcher(ask, after, new EventStream(sink, false), backlogs, { events: 0, lagged: 0 });
   watchers.push(watcher);
   behind.follow(watcher);
   return { sink, watcher };

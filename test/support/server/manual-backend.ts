@@ -7,7 +7,10 @@ import type { IngressRequest, Outcome, ReadinessCheck } from "../../../src/actor
 import { Settings } from "../../../src/actors/ingress/settings.ts";
 import type { Ticket } from "../../../src/actors/ingress/ticket.ts";
 import { type HttpOptions, httpDefaults } from "../../../src/server/http/exchange/options.ts";
+import { HttpServer } from "../../../src/server/http/server.ts";
 import type { Backend } from "../../../src/server/service/backend.ts";
+import { type ServiceOptions, serviceDefaults } from "../../../src/server/service/options.ts";
+import { Service } from "../../../src/server/service/service.ts";
 import { MemoryView } from "./memory-view.ts";
 import { presentTls } from "./ways.ts";
 
@@ -23,7 +26,7 @@ export class ManualBackend implements Backend {
   view(): MemoryView {
     return this.state;
   }
-  nodeAt(): undefined {
+  nodeAt(): string | undefined {
     return undefined;
   }
   revokedNodes(): readonly string[] {
@@ -80,11 +83,30 @@ export class ManualBackend implements Backend {
   }
   warn(): void {}
   audit(): void {}
-  fail(): void {}
+  fail(_cause: unknown): void {}
 }
 
-export const manualOptions: HttpOptions = {
+export type ManualOptions = HttpOptions & ServiceOptions;
+
+/** An HTTP server with a service of its own. */
+export class ManualServer extends HttpServer {
+  readonly #service: Service;
+
+  constructor(backend: Backend, options: ManualOptions) {
+    const service = new Service(backend, options);
+    super(service, options);
+    this.#service = service;
+  }
+
+  override stop(graceMs: number): Promise<void> {
+    this.#service.stop();
+    return super.stop(graceMs);
+  }
+}
+
+export const manualOptions: ManualOptions = {
   ...httpDefaults,
+  ...serviceDefaults,
   get tls() {
     return presentTls();
   },

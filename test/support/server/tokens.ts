@@ -18,13 +18,15 @@ export interface TokenRights extends Partial<Pick<Rights, "observe" | "admin">> 
 /** The node knows it once it has answered another request. Gives what the token's requests have. */
 export function giveToken(node: FakeNode, name: string, rights: TokenRights, endsAtMs = 0): Ask {
   const hash = createHash("sha256").update(`secret-${name}`).digest();
-  const [read, write] = [rights.read, rights.write].map((prefixes = []) => prefixes.map((each) => Buffer.from(each)));
-  const { observe = false, admin = false } = rights;
-  const token = { hash, endsAtMs, rights: { read: read ?? [], write: write ?? [], observe, admin } };
+  const token = { hash, endsAtMs, rights: rightsOf(rights) };
   node.applySetting({ space: "tokens", name: Buffer.from(name), value: encode(tokenToWire(token)), expected: "any" });
   return { headers: { authorization: `Bearer secret-${name}` } };
 }
 
 export function revokeToken(node: FakeNode, name: string): void {
   node.applySetting({ space: "tokens", name: Buffer.from(name), value: null, expected: "any" });
+}
+
+export function rightsOf({ read = [], write = [], observe = false, admin = false }: TokenRights): Rights {
+  return { read: read.map((each) => Buffer.from(each)), write: write.map((each) => Buffer.from(each)), observe, admin };
 }

@@ -15,8 +15,9 @@ import {
   type StateView,
 } from "../../../src/kv/state-view.ts";
 import { isInRange } from "../../../src/kv/transaction.ts";
+import type { EventSink } from "../../../src/server/http/watch/event.ts";
 import type { Backend } from "../../../src/server/service/backend.ts";
-import { type EventSink, isAbove } from "../../../src/server/service/watch/watcher.ts";
+import { isAbove } from "../../../src/server/service/watch/watcher.ts";
 
 /** `bytesMax` of a read counts as so many bytes a change. */
 const changeBytes = 32 * 1024;

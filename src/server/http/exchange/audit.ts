@@ -4,7 +4,7 @@
  */
 
 import { withoutSecrets } from "../../../base/errors/secret.ts";
-import type { Backend } from "../../service/backend.ts";
+import type { Service } from "../../service/service.ts";
 import type { Exchange } from "./exchange.ts";
 
 /** Lines for each denial status in one window. 401 and 403 count separately, so a flood of one cannot hide the other. */
@@ -16,13 +16,13 @@ const requestCharsMax = 200;
 export const abandoned = 0;
 
 export class AuditLog {
-  readonly #backend: Pick<Backend, "audit">;
+  readonly #output: Service["log"];
   /** Denials in the current window, by status. */
   readonly #denials = new Map<number, number>();
   #window: NodeJS.Timeout | undefined;
 
-  constructor(backend: Pick<Backend, "audit">) {
-    this.#backend = backend;
+  constructor(output: Service["log"]) {
+    this.#output = output;
   }
 
   /** The default `Exchange.audit`. All requests share this function, so an ordinary request allocates nothing. */
@@ -51,7 +51,7 @@ export class AuditLog {
     this.#window = undefined;
     for (const [status, count] of this.#denials) {
       const suppressed = count - denialsMax;
-      if (suppressed > 0) this.#backend.audit(`${suppressed} more requests were denied with ${status}`, { suppressed });
+      if (suppressed > 0) this.#output.audit(`${suppressed} more requests were denied with ${status}`, { suppressed });
     }
     this.#denials.clear();
   }
@@ -61,7 +61,7 @@ export class AuditLog {
     // Secrets are removed first: one that is cut short would not be recognised.
     const what = withoutSecrets(`${request.method} ${path}`).slice(0, requestCharsMax);
     const about = subject === "" ? "" : ` of ${subject}`;
-    this.#backend.audit(`${what}${about} ${outcome}`, { by: sender, from, ...details });
+    this.#output.audit(`${what}${about} ${outcome}`, { by: sender, from, ...details });
   }
 }
 

@@ -5,24 +5,23 @@
 
 import { ServerResponse } from "node:http";
 import type { Milestones } from "../../../actors/ingress/request.ts";
+import type { Ticket } from "../../../actors/ingress/ticket.ts";
 import type { LogFields } from "../../../actors/runtime/context.ts";
 import { assert } from "../../../base/errors/assert.ts";
-import { BalsaError } from "../../../base/errors/balsa-error.ts";
-import type { ErrorCode } from "../../../base/errors/codes.ts";
-import { errorKinds } from "../../../base/errors/codes.ts";
-import type { Grant } from "../../service/auth/token-table.ts";
+import { type ErrorCode, errorKinds } from "../../../base/errors/codes.ts";
+import type { ServiceRequest } from "../../service/request.ts";
 import type { Meter, RequestKind } from "../../status/meter.ts";
-import type { ReadAsk } from "../keys/read-options.ts";
 import { resetConnection } from "./carrier.ts";
+import { parseMinRevision, parseTimeoutMs, revisionHeaders } from "./header.ts";
 import { type HttpRequest, type HttpResponse, isStreamed } from "./message.ts";
-import type { ExchangeTicket } from "./pending-requests.ts";
 import { problemBody, problemType } from "./problem.ts";
 import type { SlowRequests } from "./slow-requests.ts";
 
-/** Where an answer is accounted for. */
+/** What all exchanges of a server share. */
 export interface Accounts {
   readonly meter: Meter;
   readonly slow: SlowRequests;
+  readonly router: { redirect(exchange: Exchange, httpAddr: string): void };
 }
 
 /** As a string a small body leaves in one piece with its header, which saves a twentieth of the whole request. */
@@ -35,27 +34,15 @@ const restOfBodyMs = 3_000;
 export const exposedFields =
   "ETag, Content-Range, Accept-Ranges, Balsa-Cluster-Id, Balsa-Revision, Balsa-Age-Ms, Balsa-Deleted, Balsa-Lease, Location, Retry-After, Allow";
 
-/** What success is answered with; `created` where something was, and 200 where it was there already. */
-type Success = "ok" | "created" | "noContent";
-
-export class Exchange {
+export class Exchange implements ServiceRequest {
   readonly request: HttpRequest;
   readonly #response: HttpResponse;
   readonly startedAtMs: number;
   readonly #accounts: Accounts;
   kind: RequestKind = "other";
-  /** Of what it last asked of the node behind; undefined until it has. */
-  ticket: ExchangeTicket | undefined = undefined;
-  /** The token that it was sent with; undefined where it needs none. */
-  grant: Grant | undefined = undefined;
-  /** The node whose certificate authenticated it; empty for any other request. */
-  node = "";
-  /** Who sent it, for the operator's log; empty when nobody knows. */
+  ticket: Ticket | undefined = undefined;
+  milestones: Milestones | null = null;
   sender = "";
-  /** Whether the token has been found to have the right. */
-  isJudged = false;
-  /** Told when an answer begins whose end is not known, to a request with a token or a node's certificate. */
-  onOpen: ((exchange: Exchange) => void) | undefined = undefined;
   /** Called with the status, for the audit log. */
   audit: ((exchange: Exchange, status: number) => void) | undefined = undefined;
   /** What it is about, for that log, where its path does not say. */
@@ -75,15 +62,8 @@ export class Exchange {
   awaitsContinue = false;
   /** Whether its body is still on its way in: nothing has been asked of the node yet. */
   receiving = false;
-  /** What success is answered with, and where what was created is found. */
-  success: Success = "ok";
-  location = "";
   /** When its body was there; undefined while it is not, and for requests whose body nobody reads. */
   receivedAtMs: number | undefined = undefined;
-  /** Set when it was handed to raft, as its outcome comes back. */
-  milestones: Milestones | null = null;
-  /** Set for reads of a key. */
-  read: ReadAsk | undefined = undefined;
   /** Gives back the room that its body takes; set when that is here. More than one call changes nothing. */
   releaseBody: (() => void) | undefined = undefined;
   /** Called once, when the answer is handed on to be sent. */
@@ -101,6 +81,38 @@ export class Exchange {
     const response = this.#response;
     assert(response instanceof ServerResponse, "an answer of the quick lane is whole when it is sent");
     return response;
+  }
+
+  get connection(): object {
+    return this.request.socket;
+  }
+
+  get authorization(): string | undefined {
+    return this.request.headers.authorization;
+  }
+
+  get isOpen(): boolean {
+    return !this.answered && !this.request.socket.destroyed;
+  }
+
+  timeoutMs(defaultMs: number): number {
+    return parseTimeoutMs(this.request.headers, defaultMs);
+  }
+
+  minRevision(): number {
+    return parseMinRevision(this.request.headers);
+  }
+
+  sendError(code: ErrorCode, detail: string, revision?: number): void {
+    this.refuse(code, detail, revision === undefined ? [] : revisionHeaders(revision));
+  }
+
+  redirect(httpAddr: string): void {
+    this.#accounts.router.redirect(this, httpAddr);
+  }
+
+  abort(): void {
+    this.request.socket.destroy();
   }
 
   /** Nothing speaks against the request so far: a client that waits for that is told to send the body. */
@@ -152,9 +164,6 @@ export class Exchange {
    * written to `response`, and `finish` or `cut` ends it. `headers` is extended.
    */
   begin(status: number, headers: string[]): void {
-    // Whatever way led here, nothing is told to a token whose right nobody has looked at.
-    if (this.grant !== undefined && !this.isJudged && status < 400)
-      throw new BalsaError("FORBIDDEN", "no right of the token covers this");
     this.answered = true;
     // Any body may hold stored bytes: a browser must neither guess their type nor run them as a page of this node.
     if (status !== 204) headers.push("X-Content-Type-Options", "nosniff", "Content-Security-Policy", "sandbox");
@@ -178,7 +187,6 @@ export class Exchange {
     const { response } = this;
     response.once("close", () => this.onAnswered?.(this));
     this.begin(200, headers);
-    this.onOpen?.(this);
     this.#account(200);
     if (this.request.method !== "HEAD") return response;
     response.end();
@@ -242,13 +250,6 @@ export class Exchange {
   json(status: number, body: object, headers: string[] = []): void {
     headers.push("Content-Type", "application/json", "Cache-Control", "no-store");
     this.send(status, headers, JSON.stringify(body));
-  }
-
-  /** Success without data of a key, as the request wants it answered. */
-  succeed(body: object, created: boolean): void {
-    if (this.success === "noContent") return this.send(204, [], "");
-    if (this.success === "ok" || !created) return this.json(200, body);
-    this.send(201, ["Content-Type", "application/json", "Location", this.location], JSON.stringify(body));
   }
 
   refuse(code: ErrorCode, detail: string, headers: string[] = []): void {

@@ -43,3 +43,15 @@ export function refuseFields(headers: IncomingHttpHeaders, names: readonly strin
     throw new BalsaError("BAD_REQUEST", `the header field ${name} is not supported on this request`);
   }
 }
+
+/** Throws BAD_REQUEST for a malformed `Balsa-Timeout`. Lets a handler reject it before it reads the body. */
+export function validateTimeout(headers: IncomingHttpHeaders): void {
+  parseTimeoutMs(headers, 0);
+}
+
+/** `Balsa-Revision`, and `Balsa-Age-Ms` unless `ageMs` is negative. */
+export function revisionHeaders(revision: number, ageMs = -1): string[] {
+  const headers = ["Balsa-Revision", String(revision)];
+  if (ageMs >= 0) headers.push("Balsa-Age-Ms", String(ageMs));
+  return headers;
+}

@@ -24,3 +24,15 @@ export interface HttpResponse extends Pick<ServerResponse, "socket"> {
 export function isStreamed(request: HttpRequest): request is IncomingMessage {
   return request instanceof IncomingMessage;
 }
+
+/** In the order in which `knownMethods` names them. */
+const routeMethods = ["GET", "PUT", "DELETE", "POST", "PATCH"] as const;
+
+export type Method = (typeof routeMethods)[number];
+
+/** What any path takes, for a request whose path was not read. */
+export const knownMethods: string = routeMethods.flatMap(withHead).join(", ");
+
+export function withHead(method: string): readonly string[] {
+  return method === "GET" ? [method, "HEAD"] : [method];
+}

@@ -3,25 +3,13 @@
  * The limits of the HTTP server, and what it answers to.
  */
 
-import type { ProgramCache, TokenMode } from "../../../actors/protocol/config.ts";
+import type { TokenMode } from "../../../actors/protocol/config.ts";
 import type { GuardOptions } from "../guard/guard.ts";
 
 export interface HttpOptions extends GuardOptions {
   /** PEM: authorities of other nodes, which may show their certificates as well. */
   readonly peerAuthorities: string;
-  /** Sent in `Balsa-Cluster-Id`, and written into backups. */
-  readonly clusterId: string;
   readonly tokens: TokenMode;
-  readonly nodeId: string;
-  /** As in the ingress actor's configuration. */
-  readonly cacheOrigins: readonly string[];
-  readonly programCaches: readonly ProgramCache[];
-  readonly localTokenHash: Uint8Array;
-  readonly nodeToken?: string | undefined;
-  readonly nodeTokenFile?: string | undefined;
-  readonly stateAgeMsMax: number;
-  readonly hasProgram: boolean;
-  readonly cacheConnectionsMax: number;
   readonly keyBytesMax: number;
   readonly valueBytesMax: number;
   /** Of JSON bodies. */
@@ -44,17 +32,8 @@ export interface HttpOptions extends GuardOptions {
   readonly keepAliveTimeoutMs: number;
   /** A connection on which nothing moves for so long is cut. Above the longest time a request may take. */
   readonly silenceTimeoutMs: number;
-  readonly defaultTimeoutMs: number;
   /** Requests that take so long are logged; 0 logs none. */
   readonly slowRequestMs: number;
-  /** For joining and removing a member when the request does not say. */
-  readonly membershipTimeoutMs: number;
-  /** Watches at the same time; more are refused. */
-  readonly watchesMax: number;
-  /** Bytes of events that one watch's client has not taken: with more it is ended at the next command. */
-  readonly watchBytesMax: number;
-  /** The same, of all watches together. */
-  readonly watchesBytesMax: number;
 }
 
 export const httpDefaults: Pick<
@@ -69,9 +48,6 @@ export const httpDefaults: Pick<
   | "connectionsCheckingIntervalMs"
   | "keepAliveTimeoutMs"
   | "silenceTimeoutMs"
-  | "membershipTimeoutMs"
-  | "watchBytesMax"
-  | "watchesBytesMax"
 > = {
   tls: { mode: "off" },
   peerAuthorities: "",
@@ -83,7 +59,4 @@ export const httpDefaults: Pick<
   connectionsCheckingIntervalMs: 1000,
   keepAliveTimeoutMs: 65_000,
   silenceTimeoutMs: 120_000,
-  membershipTimeoutMs: 30_000,
-  watchBytesMax: 1024 * 1024,
-  watchesBytesMax: 64 * 1024 * 1024,
 };

@@ -6,7 +6,7 @@
 import { STATUS_CODES } from "node:http";
 import { type ErrorCode, errorKinds } from "../../../base/errors/codes.ts";
 import { withoutSecrets } from "../../../base/errors/secret.ts";
-import { knownMethods } from "../routes.ts";
+import { knownMethods } from "./message.ts";
 
 export const problemType = "application/problem+json";
 

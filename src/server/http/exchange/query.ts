@@ -7,6 +7,7 @@ import { isUtf8 } from "node:buffer";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { parseDurationMs } from "../../parse/duration.ts";
 import { percentDecode } from "../../parse/percent.ts";
+import type { Level } from "../../service/reads.ts";
 
 export type QueryParameters = ReadonlyMap<string, string>;
 
@@ -43,16 +44,6 @@ export function parseFlag(parameters: QueryParameters, name: string): boolean {
   if (value === undefined || value === "false") return false;
   if (value === "" || value === "true") return true;
   throw new BalsaError("BAD_REQUEST", `the query parameter ${name} takes true, false or no value`);
-}
-
-/** How fresh a read has to be, and who answers it. */
-export interface Level {
-  readonly stale: boolean;
-  /** Whether the leader's lease will do. */
-  readonly byLease: boolean;
-  /** Milliseconds; infinite when any age will do. */
-  readonly maxAgeMs: number;
-  readonly redirect: boolean;
 }
 
 export interface ReadQuery extends Level {

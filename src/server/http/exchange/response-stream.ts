@@ -3,12 +3,34 @@
  * An answer that is written in pieces, each when the client has taken the one before.
  */
 
+import { MomentClosedError } from "../../../kv/state-view.ts";
 import type { Exchange } from "./exchange.ts";
 
 /** A client that takes nothing for so long is cut off. */
 const stallMsDefault = 30_000;
 /** So small that a client which takes it slowly is seen to take it. */
 const pieceBytes = 16 * 1024;
+
+/** Responds with the pieces. If they cannot all be sent within `durationMsMax`, it resets the connection. */
+export async function sendStream(
+  exchange: Exchange,
+  headers: string[],
+  pieces: AsyncIterable<Buffer>,
+  durationMsMax: number,
+): Promise<void> {
+  if (exchange.request.method === "HEAD") return exchange.sendWhole(200, headers, "");
+  const stream = new AnswerStream(exchange, 200, headers);
+  const untilMs = performance.now() + durationMsMax;
+  try {
+    for await (const piece of pieces) if (performance.now() > untilMs || !(await stream.write(piece))) return;
+    stream.end();
+  } catch (error) {
+    // The state was replaced under it: the client sees that the stream is not whole, and begins again.
+    if (!(error instanceof MomentClosedError)) throw error;
+  } finally {
+    stream.close();
+  }
+}
 
 export class AnswerStream {
   readonly #exchange: Exchange;
@@ -20,7 +42,6 @@ export class AnswerStream {
     this.#exchange = exchange;
     this.#stallMsMax = stallMsMax;
     exchange.begin(status, headers);
-    exchange.onOpen?.(exchange);
   }
 
   /** Resolves once there is room for more; with false when the client is gone, or takes nothing. */

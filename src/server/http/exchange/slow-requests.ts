@@ -4,9 +4,15 @@
  * their own.
  */
 
-import type { Exchange } from "./exchange.ts";
+import type { ServiceRequest } from "../../service/request.ts";
+import type { HttpRequest } from "./message.ts";
 
-export type SlowRequestFields = Readonly<Record<string, string | number>>;
+type SlowRequestFields = Readonly<Record<string, string | number>>;
+
+interface TimedRequest extends Pick<ServiceRequest, "startedAtMs" | "ticket" | "milestones"> {
+  readonly request: HttpRequest;
+  readonly receivedAtMs: number | undefined;
+}
 
 /** Lines a second; the rest is counted. */
 const linesMax = 10;
@@ -29,7 +35,7 @@ export class SlowRequests {
   }
 
   /** Called only for one that took at least `thresholdMs`. */
-  onAnswered(exchange: Exchange, status: number, nowMs: number): void {
+  onAnswered(exchange: TimedRequest, status: number, nowMs: number): void {
     if (!this.#admit(nowMs)) return;
     const { method, target, client } = partsOf(exchange);
     const fields = { method, target, client, status, ...stagesOf(exchange, nowMs) };
@@ -37,7 +43,7 @@ export class SlowRequests {
   }
 
   /** The client went away before its answer; nothing when it had not waited for long. */
-  onAbandoned(exchange: Exchange, nowMs: number): void {
+  onAbandoned(exchange: TimedRequest, nowMs: number): void {
     const waitedMs = nowMs - exchange.startedAtMs;
     if (waitedMs < this.thresholdMs || !this.#admit(nowMs)) return;
     const { method, target, client } = partsOf(exchange);
@@ -71,14 +77,18 @@ export class SlowRequests {
   }
 }
 
-function partsOf({ request }: Exchange): { readonly method: string; readonly target: string; readonly client: string } {
+function partsOf({ request }: TimedRequest): {
+  readonly method: string;
+  readonly target: string;
+  readonly client: string;
+} {
   const { method = "", url = "", socket } = request;
   const target = url.length > targetMax ? `${url.slice(0, targetMax)}…` : url;
   return { method, target, client: socket.remoteAddress ?? "" };
 }
 
 /** Whole milliseconds. A stage that the request did not reach is not there; the last one ends now. */
-function stagesOf(exchange: Exchange, nowMs: number): { readonly totalMs: number } & SlowRequestFields {
+function stagesOf(exchange: TimedRequest, nowMs: number): { readonly totalMs: number } & SlowRequestFields {
   const { startedAtMs, receivedAtMs = startedAtMs, ticket, milestones } = exchange;
   const between = (fromMs: number, toMs: number): number => Math.max(0, Math.round(toMs - fromMs));
   const totalMs = between(startedAtMs, nowMs);

@@ -5,7 +5,8 @@
 
 import { rangeLimitMax } from "../../../kv/limits.ts";
 import { bad, Fields } from "../../parse/fields.ts";
-import { type Level, levelParameters, parseFlag, parseLevel, parseQuery, parseRevision } from "../exchange/query.ts";
+import type { Level } from "../../service/reads.ts";
+import { levelParameters, parseFlag, parseLevel, parseQuery, parseRevision } from "../exchange/query.ts";
 import { decodeCursor, digestOf, type Listing } from "./cursor.ts";
 import { rangeIn, rangeParameters } from "./range.ts";
 

@@ -5,6 +5,7 @@
 
 import { ByteBudget } from "../../../base/async/byte-budget.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
+import type { PageSink } from "../../service/reads.ts";
 import type { Exchange } from "../exchange/exchange.ts";
 
 /** A page ends with the item that brings it there, although it may hold more items. */
@@ -27,17 +28,20 @@ interface PageEnds {
   readonly rest: string | undefined;
 }
 
-export class Page {
+export class Page<Item> implements PageSink<Item> {
   readonly #exchange: Exchange;
   readonly #budget: ByteBudget;
   readonly #itemsMax: number;
+  readonly #encode: (item: Item) => string;
   readonly #pieces: Buffer[] = [];
   #text = "";
   #items = 0;
   #bytes = 0;
   #answered = false;
 
-  constructor(exchange: Exchange, budget: ByteBudget, itemsMax: number) {
+  /** `encode` returns JSON. */
+  constructor(exchange: Exchange, budget: ByteBudget, itemsMax: number, encode: (item: Item) => string) {
+    this.#encode = encode;
     this.#exchange = exchange;
     this.#budget = budget;
     this.#itemsMax = itemsMax;
@@ -47,9 +51,10 @@ export class Page {
     return this.#items >= this.#itemsMax || this.#bytes + this.#text.length >= pageBytesMax;
   }
 
-  /** `item` is JSON. Throws OVERLOADED. */
-  add(item: string): void {
-    this.#text += this.#items === 0 ? item : `,${item}`;
+  /** Throws OVERLOADED. */
+  add(item: Item): void {
+    const json = this.#encode(item);
+    this.#text += this.#items === 0 ? json : `,${json}`;
     this.#items++;
     if (this.#text.length >= pieceLength) this.#cut();
   }

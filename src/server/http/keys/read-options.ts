@@ -4,6 +4,7 @@
  */
 
 import type { IncomingHttpHeaders } from "node:http";
+import type { GetOptions } from "../../service/kv.ts";
 
 /** Conditions, and what of which representation; fields as the request has them. */
 export interface ReadTerms {
@@ -15,11 +16,7 @@ export interface ReadTerms {
   readonly ifRange: string | undefined;
 }
 
-export interface ReadAsk {
-  readonly key: Uint8Array;
-  readonly stale: boolean;
-  readonly maxAgeMs: number;
-  readonly minRevision: number;
+export interface ReadAsk extends GetOptions {
   /** Undefined: the whole value, whatever it is. */
   readonly terms: ReadTerms | undefined;
 }

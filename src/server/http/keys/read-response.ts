@@ -6,8 +6,8 @@
 import type { KeyRecord } from "../../../kv/rows/record.ts";
 import type { KeyRead } from "../../../kv/state-view.ts";
 import { itemObject } from "../../parse/item-json.ts";
-import { momentHeaders } from "../../service/reads.ts";
 import type { Exchange } from "../exchange/exchange.ts";
+import { revisionHeaders } from "../exchange/header.ts";
 import { parseByteRange } from "./byte-range.ts";
 import { isAnyTag, isUnchanged, revisionsIn, tagOf } from "./entity-tag.ts";
 import type { ReadAsk, ReadTerms } from "./read-options.ts";
@@ -19,7 +19,7 @@ import type { ReadAsk, ReadTerms } from "./read-options.ts";
 export function answerRead(exchange: Exchange, ask: ReadAsk, read: KeyRead, ageMs: number): void {
   const { revision, record } = read;
   if (record === undefined) {
-    const headers = ["Vary", "Accept", "Cache-Control", "no-cache", ...momentHeaders(revision, ageMs)];
+    const headers = ["Vary", "Accept", "Cache-Control", "no-cache", ...revisionHeaders(revision, ageMs)];
     exchange.refuse("KEY_NOT_FOUND", "there is no such key", headers);
   } else if (ask.terms === undefined) {
     exchange.sendWhole(200, valueHeaders(record, revision, ageMs), record.value);
@@ -41,7 +41,7 @@ function answerOnTerms(exchange: Exchange, found: Found): void {
   const { key, terms, record, revision, ageMs } = found;
   const { isRecord, ifMatch, ifNoneMatch } = terms;
   const { modRevision } = record;
-  const headers = ["ETag", tagOf(modRevision), "Vary", "Accept", ...momentHeaders(revision, ageMs)];
+  const headers = ["ETag", tagOf(modRevision), "Vary", "Accept", ...revisionHeaders(revision, ageMs)];
   if (ifMatch !== undefined && !isAnyTag(ifMatch) && !revisionsIn(ifMatch).includes(modRevision)) {
     headers.push("Cache-Control", "no-cache");
     exchange.refuse("PRECONDITION_FAILED", `the key stands at revision ${modRevision}`, headers);

@@ -3,150 +3,103 @@
  * Leases: granted, kept alive, shown and ended.
  */
 
-import type { Outcome } from "../../../actors/ingress/request.ts";
-import type { ByteBudget } from "../../../base/async/byte-budget.ts";
-import type { Asked } from "../../../kv/permission.ts";
-import type { Lease, StateMoment } from "../../../kv/state-view.ts";
+import type { Operation } from "../../../kv/command.ts";
+import type { Result } from "../../../kv/result.ts";
 import { bad, Fields } from "../../parse/fields.ts";
 import { textOrBase64 } from "../../parse/item-json.ts";
 import { parseNothing } from "../../parse/json-body.ts";
 import { parseJsonObject } from "../../parse/json-text.ts";
 import { percentDecode } from "../../parse/percent.ts";
-import { giveWay, isOpen, type MomentReads, momentHeaders, type ReadMoment } from "../../service/reads.ts";
+import { leaseNotFound } from "../../service/errors.ts";
+import type { LeaseInfo } from "../../service/leases.ts";
+import { type Context, type ExchangeCall, type Target } from "../context.ts";
 import type { Exchange } from "../exchange/exchange.ts";
-import { conditionFields, refuseFields } from "../exchange/header.ts";
-import type { PendingRequests } from "../exchange/pending-requests.ts";
+import { conditionFields, refuseFields, revisionHeaders } from "../exchange/header.ts";
 import { levelParameters, parseLevel, parseQuery } from "../exchange/query.ts";
 import { pageItemsDefault, parseLimit } from "../keys/list-query.ts";
 import { Page } from "../keys/page.ts";
-import { parseWriteAsk, submitWrite } from "../writes/write-options.ts";
+import { writeBody } from "../writes/key-writes.ts";
+import { answerRefusal } from "../writes/response.ts";
+import { parseWriteAsk, writeOptionsOf } from "../writes/write-options.ts";
 import { parseLeaseId } from "./lease-id.ts";
-import { answerLease, leaseNotFound } from "./response.ts";
 
-const writeParameters: readonly string[] = ["redirect"];
 const listParameters: readonly string[] = [...levelParameters, "limit", "cursor"];
-const keysAtOnce = 1000;
-const leasesAtOnce = 256;
-const nothing = new Uint8Array(0);
-/** Of each lease, its keys are judged when they are known. */
-const noKeys: Asked = { kind: "readKeys", keys: [] };
 
-export class Leases {
-  readonly #requests: PendingRequests;
-  readonly #moments: MomentReads;
-  readonly #pages: ByteBudget;
+export function grantLease(context: Context, call: ExchangeCall, { query }: Target): void {
+  writeBody(context, call, query, parseGrant, answerLease);
+}
 
-  constructor(requests: PendingRequests, moments: MomentReads, pages: ByteBudget) {
-    this.#requests = requests;
-    this.#moments = moments;
-    this.#pages = pages;
-  }
+export function keepLeaseAlive(context: Context, call: ExchangeCall, { id, query }: Target): void {
+  call.request.kind = "write";
+  const leaseId = leaseIdIn(id);
+  const ask = parseWriteAsk(call, query);
+  context.receiveJson(call, (body) => {
+    parseNothing(body);
+    context.service.leases.keepAlive(call, leaseId, writeOptionsOf(call, ask, body), answerLease);
+  });
+}
 
-  onGrant(exchange: Exchange, text: string): void {
-    exchange.kind = "write";
-    const ask = parseWriteAsk(this.#requests, exchange, { text, parameters: parseQuery(text, writeParameters) });
-    this.#requests.receive(exchange, this.#requests.options.bodyBytesMax, (body) => {
-      const ttlMs = Fields.of(parseJsonObject(body), "the body", ["ttl"]).ttl("ttl");
-      if (ttlMs === undefined) throw bad("the body has no ttl");
-      submitWrite(this.#requests, exchange, this, { operation: { kind: "leaseGrant", ttlMs }, ask, body });
-    });
-  }
+export function revokeLease({ service }: Context, call: ExchangeCall, { id, query }: Target): void {
+  call.request.kind = "write";
+  const operation = { kind: "leaseRevoke", leaseId: leaseIdIn(id) } as const;
+  service.kv.write(call, operation, writeOptionsOf(call, parseWriteAsk(call, query)), answerLease);
+}
 
-  onKeepAlive(exchange: Exchange, id: string, text: string): void {
-    exchange.kind = "write";
-    const leaseId = leaseIdIn(id);
-    const ask = parseWriteAsk(this.#requests, exchange, { text, parameters: parseQuery(text, writeParameters) });
-    this.#requests.receive(exchange, this.#requests.options.bodyBytesMax, (body) => {
-      parseNothing(body);
-      if (ask.name === undefined && exchange.grant === undefined) {
-        const { redirect, timeoutMs } = ask;
-        return this.#requests.submit(exchange, this, { kind: "keepAlive", leaseId, redirect }, timeoutMs);
-      }
-      const operation = { kind: "leaseKeepAlive", leaseIds: [leaseId] } as const;
-      submitWrite(this.#requests, exchange, this, { operation, ask, body });
-    });
-  }
+export function getLease({ service }: Context, call: ExchangeCall, { id, query }: Target): void {
+  const exchange = call.request;
+  const leaseId = leaseIdIn(id);
+  refuseFields(exchange.request.headers, conditionFields);
+  service.leases.get(call, leaseId, parseLevel(parseQuery(query, levelParameters)), ({ revision, ageMs }, lease) =>
+    exchange.json(200, leaseObject(lease), revisionHeaders(revision, ageMs)),
+  );
+  exchange.kind = "list";
+}
 
-  onRevoke(exchange: Exchange, id: string, text: string): void {
-    exchange.kind = "write";
-    const operation = { kind: "leaseRevoke", leaseId: leaseIdIn(id) } as const;
-    const ask = parseWriteAsk(this.#requests, exchange, { text, parameters: parseQuery(text, writeParameters) });
-    submitWrite(this.#requests, exchange, this, { operation, ask, body: nothing });
-  }
-
-  answer(exchange: Exchange, outcome: Outcome): void {
-    if (outcome.kind === "applied") answerLease(exchange, outcome.revision, outcome.result);
-  }
-
-  onGet(exchange: Exchange, id: string, text: string): void {
-    const leaseId = leaseIdIn(id);
-    refuseFields(exchange.request.headers, conditionFields);
-    const level = parseLevel(parseQuery(text, levelParameters));
-    this.#moments.submit(exchange, {
-      level,
-      revision: undefined,
-      asked: noKeys,
-      onMoment: async ({ moment, ageMs }) => {
-        const lease = moment.lease(leaseId);
-        if (lease === undefined) throw leaseNotFound(leaseId, moment.revision);
-        exchange.json(200, await this.#shown(exchange, moment, lease), momentHeaders(moment.revision, ageMs));
-      },
-    });
-  }
-
-  /** In pages, by the order of their ids: a lease for a key alone is one of them. */
-  onList(exchange: Exchange, text: string): void {
-    refuseFields(exchange.request.headers, conditionFields);
-    const parameters = parseQuery(text, listParameters);
-    const limit = parseLimit(parameters.get("limit")) ?? pageItemsDefault;
-    const ask = { after: afterCursor(parameters.get("cursor")), limit };
-    const onMoment = (read: ReadMoment): Promise<void> => this.#list(exchange, ask, read);
-    this.#moments.submit(exchange, { level: parseLevel(parameters), revision: undefined, onMoment, asked: noKeys });
-  }
-
-  async #list(
-    exchange: Exchange,
-    ask: { readonly after: number; readonly limit: number },
-    { moment, ageMs }: ReadMoment,
-  ): Promise<void> {
-    const page = new Page(exchange, this.#pages, ask.limit);
-    let { after } = ask;
-    let more = true;
+/** In pages, by the order of their ids: a lease for a key alone is one of them. */
+export function listLeases({ service, pages }: Context, call: ExchangeCall, { query }: Target): void {
+  const exchange = call.request;
+  refuseFields(exchange.request.headers, conditionFields);
+  const parameters = parseQuery(query, listParameters);
+  const limit = parseLimit(parameters.get("limit")) ?? pageItemsDefault;
+  const after = afterCursor(parameters.get("cursor"));
+  service.leases.list(call, parseLevel(parameters), async (reader) => {
+    const page = new Page(exchange, pages, limit, (lease: LeaseInfo) => JSON.stringify(leaseObject(lease)));
     try {
-      while (more && !page.isFull && isOpen(exchange)) {
-        const leases = await moment.leases({ after, limit: leasesAtOnce });
-        more = leases.length > 0;
-        for (const lease of leases) {
-          if (page.isFull) break;
-          page.add(JSON.stringify(await this.#shown(exchange, moment, lease)));
-          after = lease.leaseId;
-        }
-        await giveWay(this.#requests);
-      }
-      if (more) more = (await moment.leases({ after, limit: 1 })).length > 0;
-      const rest = more ? String(after) : undefined;
-      page.answer({ revision: undefined, name: "leases", rest }, momentHeaders(moment.revision, ageMs));
+      const rest = (await reader.fill(page, after))?.toString();
+      page.answer({ revision: undefined, name: "leases", rest }, revisionHeaders(reader.revision, reader.ageMs));
     } finally {
       page.close();
     }
-  }
+  });
+  exchange.kind = "list";
+}
 
-  /** A lease with all its keys, as clients are shown it. */
-  async #shown(exchange: Exchange, moment: StateMoment, { leaseId, ttlMs, dueTime }: Lease): Promise<object> {
-    const keys: (string | object)[] = [];
-    let after: Uint8Array | null = null;
-    for (;;) {
-      const some: readonly Uint8Array[] = await moment.leaseKeys({ leaseId, after, limit: keysAtOnce });
-      this.#requests.access.require(exchange, { kind: "readKeys", keys: some });
-      for (const key of some) {
-        const named = textOrBase64("key", key);
-        keys.push(named["key"] ?? named);
-        after = key;
-      }
-      if (some.length < keysAtOnce) break;
-    }
-    const remainingMs = Math.max(0, Math.round(dueTime - moment.time - this.#requests.backend.sinceAppliedMs()));
-    return { id: String(leaseId), ttlMs, remainingMs, keys };
+function parseGrant(body: Uint8Array): Operation {
+  const ttlMs = Fields.of(parseJsonObject(body), "the body", ["ttl"]).ttl("ttl");
+  if (ttlMs === undefined) throw bad("the body has no ttl");
+  return { kind: "leaseGrant", ttlMs };
+}
+
+function leaseObject({ leaseId, ttlMs, remainingMs, keys }: LeaseInfo): object {
+  const fields = keys.map((key) => textOrBase64("key", key));
+  return { id: String(leaseId), ttlMs, remainingMs, keys: fields.map((field) => field["key"] ?? field) };
+}
+
+function answerLease(exchange: Exchange, revision: number, result: Result): void {
+  const headers = revisionHeaders(revision);
+  if (result.kind === "leaseGranted") {
+    const id = String(result.leaseId);
+    headers.push("Location", `/lease/${id}`);
+    exchange.json(201, { id, ttlMs: result.ttlMs }, headers);
+  } else if (result.kind === "leasesKept") {
+    const [kept] = result.leases;
+    if (kept === undefined || kept.ttlMs === 0) throw leaseNotFound(kept?.leaseId ?? 0, revision);
+    exchange.json(200, { id: String(kept.leaseId), ttlMs: kept.ttlMs }, headers);
+  } else if (result.kind === "leaseEnded") {
+    headers.push("Balsa-Deleted", String(result.deleted));
+    exchange.send(204, headers, "");
+  } else {
+    answerRefusal(exchange, result, headers);
   }
 }
 

@@ -6,37 +6,122 @@
 
 import type { KeyChange } from "../../../kv/state-view.ts";
 import { itemObject, textOrBase64 } from "../../parse/item-json.ts";
+import { type ChangeEncoder, type ChangeEvent, type WatchSink } from "../../service/watch/sink.ts";
 
 /** Milliseconds after which an EventSource comes back when its stream ends. */
 const retryMs = 1000;
 
-/** A change as event, encoded once for all who watch its key. */
-export class ChangeEvent {
-  readonly change: KeyChange;
-  readonly #encoded: (Buffer | undefined)[] = [undefined, undefined, undefined, undefined];
+/** A reader whose watch was ended has so long to take what is left. */
+const lingerMs = 10_000;
 
-  constructor(change: KeyChange) {
-    this.change = change;
+/** What a watch needs of the response that it streams to. */
+export interface EventSink {
+  /** Bytes written that the client's connection has not taken yet. */
+  readonly writableLength: number;
+  /** Null while the answer waits behind another of its connection. `setTimeout` cuts it when nothing moves for so long; 0 does not. */
+  readonly socket: { cork(): void; uncork(): void; setTimeout(milliseconds: number): unknown } | null;
+  /** `onTaken` is called once the client's connection has taken them; with an error, when it never will. */
+  write(bytes: Uint8Array, onTaken: (error?: Error | null) => void): unknown;
+  end(): unknown;
+  destroy(): unknown;
+}
+
+export class EventStream implements WatchSink {
+  buffered = 0;
+  onDrained: (() => void) | undefined = undefined;
+  readonly #output: EventSink;
+  readonly #encoders: Encoders;
+  #pieces: Buffer[] = [];
+  #linger: NodeJS.Timeout | undefined;
+  readonly #onTaken = (error?: Error | null): void => {
+    if (!error && this.backlog === 0) this.onDrained?.();
+  };
+
+  constructor(output: EventSink, withPrevious: boolean) {
+    this.#output = output;
+    this.#encoders = withPrevious ? encodersWithPrevious : plainEncoders;
   }
 
-  /**
-   * `isLast`: no other change of its command follows in this stream. Only then has it the revision as its id, so that
-   * an id never says more than what its reader has been given.
-   */
-  encode(previous: boolean, isLast: boolean): Buffer {
-    const form = (previous ? 2 : 0) + (isLast ? 1 : 0);
-    const encoded = this.#encoded[form] ?? Buffer.from(this.#text(previous, isLast));
-    this.#encoded[form] = encoded;
-    return encoded;
+  get backlog(): number {
+    return this.#output.writableLength;
   }
 
-  #text(withPrevious: boolean, isLast: boolean): string {
-    const { revision, ordinal, key, record, previous } = this.change;
-    const id = isLast ? String(revision) : `${revision}.${ordinal + 1}`;
-    const item = record === null ? { ...textOrBase64("key", key), modRevision: revision } : itemObject(key, record);
-    const shown = withPrevious && previous !== null ? { ...item, prev: itemObject(key, previous) } : item;
-    return `id: ${id}\nevent: ${record === null ? "delete" : "put"}\ndata: ${JSON.stringify(shown)}\n\n`;
+  sizeOf(event: ChangeEvent): number {
+    return event.encode(this.#encoders.last).length;
   }
+
+  add(event: ChangeEvent, isLast: boolean): void {
+    const bytes = event.encode(isLast ? this.#encoders.last : this.#encoders.inner);
+    this.#pieces.push(bytes);
+    this.buffered += bytes.length;
+  }
+
+  flush(): void {
+    const [only] = this.#pieces;
+    const bytes = this.#pieces.length === 1 && only !== undefined ? only : Buffer.concat(this.#pieces);
+    this.#clear();
+    this.#write(bytes);
+  }
+
+  sendCreated(revision: number | null): void {
+    this.#write(encodeBeginning(revision));
+  }
+
+  sendProgress(revision: number | null): void {
+    this.#write(encodeProgress(revision));
+  }
+
+  sendLagged(revision: number): void {
+    this.#write(encodeLagged(revision));
+  }
+
+  setStallTimeout(timeoutMs: number): void {
+    // The socket's own time limit sees also a part of one large write being taken.
+    this.#output.socket?.setTimeout(timeoutMs);
+  }
+
+  end(): void {
+    this.#clear();
+    this.#output.end();
+    this.#linger = setTimeout(() => this.#output.destroy(), lingerMs).unref();
+  }
+
+  close(): void {
+    clearTimeout(this.#linger);
+    this.#clear();
+  }
+
+  #clear(): void {
+    this.#pieces = [];
+    this.buffered = 0;
+  }
+
+  #write(bytes: Buffer): void {
+    // Left to itself, node:http writes after the turn: the time it takes would be in nobody's slice.
+    const { socket } = this.#output;
+    socket?.cork();
+    this.#output.write(bytes, this.#onTaken);
+    socket?.uncork();
+  }
+}
+
+/** Only the last event of a revision has the revision as its id, so an id never covers more than the client has received. */
+type Encoders = Readonly<Record<"inner" | "last", ChangeEncoder>>;
+
+const plainEncoders = createEncoders(false);
+const encodersWithPrevious = createEncoders(true);
+
+function createEncoders(withPrevious: boolean): Encoders {
+  return {
+    inner: (change) => encodeChange(change, `${change.revision}.${change.ordinal + 1}`, withPrevious),
+    last: (change) => encodeChange(change, String(change.revision), withPrevious),
+  };
+}
+
+function encodeChange({ revision, key, record, previous }: KeyChange, id: string, withPrevious: boolean): Buffer {
+  const item = record === null ? { ...textOrBase64("key", key), modRevision: revision } : itemObject(key, record);
+  const shown = withPrevious && previous !== null ? { ...item, prev: itemObject(key, previous) } : item;
+  return Buffer.from(`id: ${id}\nevent: ${record === null ? "delete" : "put"}\ndata: ${JSON.stringify(shown)}\n\n`);
 }
 
 /**

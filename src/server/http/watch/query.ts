@@ -4,23 +4,17 @@
  */
 
 import type { IncomingHttpHeaders } from "node:http";
-import { afterRevision, type ChangePosition, type KeyRange, successorOf } from "../../../kv/rows/keys.ts";
+import { afterRevision, type ChangePosition, successorOf } from "../../../kv/rows/keys.ts";
 import { isEmptyRange } from "../../../kv/transaction.ts";
 import { parseDurationMs } from "../../parse/duration.ts";
 import { bad, Fields } from "../../parse/fields.ts";
+import type { WatchAsk } from "../../service/watch/watcher.ts";
 import { parseFlag, parseQuery, parseRevision, type QueryParameters } from "../exchange/query.ts";
 import { namesRange, rangeIn, rangeParameters } from "../keys/range.ts";
 
-export interface WatchAsk {
-  readonly range: KeyRange;
-  /** The key when it is a single one; null when it is a range. */
-  readonly key: Uint8Array | null;
-  /** The changes after it; null: from now on. */
-  readonly after: ChangePosition | null;
+export interface WatchQuery extends WatchAsk {
   /** Whether events carry what the key was before. */
   readonly previous: boolean;
-  /** The watch ends when this node's state is older; infinite: it does not. */
-  readonly maxAgeMs: number;
 }
 
 const keyParameters: readonly string[] = ["key", "keyBase64"];
@@ -30,7 +24,7 @@ const maxAgeMsMin = 3_000;
 const eventIdForm = /^(\d{1,16})(?:\.(\d{1,10}))?$/;
 
 /** Throws BAD_REQUEST. */
-export function parseWatch(headers: IncomingHttpHeaders, queryText: string, keyBytesMax: number): WatchAsk {
+export function parseWatch(headers: IncomingHttpHeaders, queryText: string, keyBytesMax: number): WatchQuery {
   const parameters = parseQuery(queryText, watchParameters);
   const keys = keysIn(Fields.ofQuery(parameters), keyBytesMax);
   const since = parseRevision(parameters, "since");

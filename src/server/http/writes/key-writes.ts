@@ -3,12 +3,13 @@
  * Requests that become commands: PUT and DELETE of a key, several keys at once, deletion of a range, compaction.
  */
 
-import type { Outcome } from "../../../actors/ingress/request.ts";
 import type { Operation } from "../../../kv/command.ts";
+import type { Result } from "../../../kv/result.ts";
 import { bad, Fields } from "../../parse/fields.ts";
 import { parseJsonObject } from "../../parse/json-text.ts";
+import type { OnApplied } from "../../service/dispatcher.ts";
+import { type Context, type ExchangeCall, type Target } from "../context.ts";
 import type { Exchange } from "../exchange/exchange.ts";
-import type { PendingRequests } from "../exchange/pending-requests.ts";
 import { parseQuery, type QueryParameters } from "../exchange/query.ts";
 import { keyIn } from "../keys/key.ts";
 import { namesRange, rangeIn, rangeParameters } from "../keys/range.ts";
@@ -16,77 +17,85 @@ import { parseLeaseId } from "../leases/lease-id.ts";
 import { parseWriteCondition, resultOfChange, type WriteCondition, whenAtOneOf } from "./condition.ts";
 import { parsePairs } from "./pairs-body.ts";
 import { answerDeletedRange, answerWrite } from "./response.ts";
-import { parseWriteAsk, submitWrite } from "./write-options.ts";
+import { parseWriteAsk, writeOptionsOf, writeParameters } from "./write-options.ts";
 
 const keyFields: readonly string[] = ["balsa-min-revision"];
-const plainParameters: readonly string[] = ["redirect"];
-const putParameters: readonly string[] = [...plainParameters, "ttl", "lease"];
-const deleteRangeParameters: readonly string[] = [...plainParameters, ...rangeParameters];
-const nothing = new Uint8Array(0);
+const putParameters: readonly string[] = [...writeParameters, "ttl", "lease"];
+const deleteRangeParameters: readonly string[] = [...writeParameters, ...rangeParameters];
 
-export class KeyWrites {
-  readonly #requests: PendingRequests;
+export function putKey(context: Context, call: ExchangeCall, { path, query }: Target): void {
+  const { headers } = call.request.request;
+  call.request.kind = "write";
+  const key = keyIn(path, context.options.keyBytesMax);
+  const condition = parseWriteCondition(headers, "PUT");
+  const parameters = parseQuery(query, putParameters);
+  const ask = parseWriteAsk(call, query, parameters, keyFields);
+  if (headers["content-range"] !== undefined)
+    throw bad("a value is put whole: Content-Range, as of an upload that is resumed, is not supported");
+  const life = lifeIn(parameters);
+  context.receive(call, context.options.valueBytesMax, (value) => {
+    context.service.kv.write(call, putOf(key, value, life, condition), writeOptionsOf(call, ask, value), sendKeyResult);
+  });
+}
 
-  constructor(requests: PendingRequests) {
-    this.#requests = requests;
-  }
+export function deleteKey({ service, options }: Context, call: ExchangeCall, { path, query }: Target): void {
+  call.request.kind = "write";
+  const key = keyIn(path, options.keyBytesMax);
+  const condition = parseWriteCondition(call.request.request.headers, "DELETE");
+  const ask = parseWriteAsk(call, query, parseQuery(query, writeParameters), keyFields);
+  const operation: Operation =
+    condition.kind === "modRevisions"
+      ? whenAtOneOf(condition.revisions, { kind: "delete", key })
+      : { kind: "delete", key, condition };
+  service.kv.write(call, operation, writeOptionsOf(call, ask), sendKeyResult);
+}
 
-  onKey(exchange: Exchange, method: "PUT" | "DELETE", path: string, text: string): void {
-    const { options } = this.#requests;
-    exchange.kind = "write";
-    const key = keyIn(path, options.keyBytesMax);
-    const condition = parseWriteCondition(exchange.request.headers, method);
-    const parameters = parseQuery(text, method === "PUT" ? putParameters : plainParameters);
-    const ask = parseWriteAsk(this.#requests, exchange, { text, parameters }, keyFields);
-    if (method === "DELETE") {
-      const operation: Operation =
-        condition.kind === "modRevisions"
-          ? whenAtOneOf(condition.revisions, { kind: "delete", key })
-          : { kind: "delete", key, condition };
-      return submitWrite(this.#requests, exchange, this, { operation, ask, body: nothing });
-    }
-    if (exchange.request.headers["content-range"] !== undefined)
-      throw bad("a value is put whole: Content-Range, as of an upload that is resumed, is not supported");
-    const life = lifeIn(parameters);
-    this.#requests.receive(exchange, options.valueBytesMax, (value) => {
-      const operation = putOf(key, value, life, condition);
-      submitWrite(this.#requests, exchange, this, { operation, ask, body: value });
-    });
-  }
+export function putKeys(context: Context, call: ExchangeCall, { query }: Target): void {
+  writeBody(
+    context,
+    call,
+    query,
+    (body) => ({ kind: "putAll", pairs: parsePairs(body, context.options) }),
+    sendKeyResult,
+  );
+}
 
-  onPairs(exchange: Exchange, text: string): void {
-    this.#onBody(exchange, text, (body) => ({ kind: "putAll", pairs: parsePairs(body, this.#requests.options) }));
-  }
+export function compactHistory(context: Context, call: ExchangeCall, { query }: Target): void {
+  writeBody(context, call, query, parseCompaction, sendKeyResult);
+}
 
-  onCompact(exchange: Exchange, text: string): void {
-    this.#onBody(exchange, text, (body) => {
-      const revision = Fields.of(parseJsonObject(body), "the body", ["revision"]).whole("revision");
-      if (revision === undefined) throw bad("the body has no revision");
-      return { kind: "compact", revision };
-    });
-  }
+export function deleteRange({ service, options }: Context, call: ExchangeCall, { query }: Target): void {
+  call.request.kind = "write";
+  const parameters = parseQuery(query, deleteRangeParameters);
+  const fields = Fields.ofQuery(parameters);
+  if (!namesRange(fields)) throw bad("say which keys: prefix, or start and end; prefix= means all of them");
+  const operation: Operation = { kind: "deleteRange", range: rangeIn(fields, options.keyBytesMax) };
+  service.kv.write(call, operation, writeOptionsOf(call, parseWriteAsk(call, query, parameters)), answerDeletedRange);
+}
 
-  onDeleteRange(exchange: Exchange, text: string): void {
-    exchange.kind = "write";
-    const parameters = parseQuery(text, deleteRangeParameters);
-    const fields = Fields.ofQuery(parameters);
-    if (!namesRange(fields)) throw bad("say which keys: prefix, or start and end; prefix= means all of them");
-    const operation: Operation = { kind: "deleteRange", range: rangeIn(fields, this.#requests.options.keyBytesMax) };
-    const ask = parseWriteAsk(this.#requests, exchange, { text, parameters });
-    submitWrite(this.#requests, exchange, { answer: answerDeletedRange }, { operation, ask, body: nothing });
-  }
+/** Handles a write whose operation is in its JSON body. */
+export function writeBody(
+  context: Context,
+  call: ExchangeCall,
+  query: string,
+  operationOf: (body: Uint8Array) => Operation,
+  onApplied: OnApplied<Exchange>,
+): void {
+  call.request.kind = "write";
+  const ask = parseWriteAsk(call, query);
+  context.receiveJson(call, (body) => {
+    context.service.kv.write(call, operationOf(body), writeOptionsOf(call, ask, body), onApplied);
+  });
+}
 
-  answer(exchange: Exchange, outcome: Outcome): void {
-    if (outcome.kind === "applied") answerWrite(exchange, outcome.revision, resultOfChange(outcome.result));
-  }
+function parseCompaction(body: Uint8Array): Operation {
+  const revision = Fields.of(parseJsonObject(body), "the body", ["revision"]).whole("revision");
+  if (revision === undefined) throw bad("the body has no revision");
+  return { kind: "compact", revision };
+}
 
-  #onBody(exchange: Exchange, text: string, operationOf: (body: Uint8Array) => Operation): void {
-    exchange.kind = "write";
-    const ask = parseWriteAsk(this.#requests, exchange, { text, parameters: parseQuery(text, plainParameters) });
-    this.#requests.receive(exchange, this.#requests.options.bodyBytesMax, (body) => {
-      submitWrite(this.#requests, exchange, this, { operation: operationOf(body), ask, body });
-    });
-  }
+function sendKeyResult(exchange: Exchange, revision: number, result: Result): void {
+  answerWrite(exchange, revision, resultOfChange(result));
 }
 
 function putOf(key: Uint8Array, value: Uint8Array, { leaseId, ttlMs }: Life, condition: WriteCondition): Operation {

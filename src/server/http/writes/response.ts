@@ -3,11 +3,11 @@
  * Answers to writes of keys: what they did, or why they did nothing.
  */
 
-import type { Outcome } from "../../../actors/ingress/request.ts";
 import { unreachable } from "../../../base/errors/assert.ts";
 import type { Result } from "../../../kv/result.ts";
+import { errorOfResult } from "../../service/errors.ts";
 import type { Exchange } from "../exchange/exchange.ts";
-import { answerRefusal } from "../exchange/refusal.ts";
+import { revisionHeaders } from "../exchange/header.ts";
 
 export function answerWrite(exchange: Exchange, revision: number, result: Result): void {
   const headers = ["Balsa-Revision", String(revision)];
@@ -50,10 +50,15 @@ export function answerWrite(exchange: Exchange, revision: number, result: Result
   }
 }
 
-export function answerDeletedRange(exchange: Exchange, outcome: Outcome): void {
-  if (outcome.kind !== "applied") return;
-  const { revision, result } = outcome;
-  const headers = ["Balsa-Revision", String(revision)];
+export function answerDeletedRange(exchange: Exchange, revision: number, result: Result): void {
+  const headers = revisionHeaders(revision);
   if (result.kind === "deleted") exchange.json(200, { deleted: result.deleted, revision }, headers);
   else answerRefusal(exchange, result, headers);
+}
+
+/** Answers a refusal as its kind says; anything else as the failure of this node. `headers` is extended. */
+export function answerRefusal(exchange: Exchange, result: Result, headers: string[]): void {
+  if (result.kind === "conditionFailed" && result.modRevision > 0) headers.push("ETag", `"${result.modRevision}"`);
+  const [code, detail] = errorOfResult(result, exchange.request.headers["balsa-session"] !== undefined);
+  exchange.refuse(code, detail, headers);
 }

@@ -4,44 +4,31 @@
  */
 
 import { randomBytes } from "node:crypto";
-import type { Outcome } from "../../../actors/ingress/request.ts";
 import { sessionIdBytes } from "../../../kv/limits.ts";
+import type { Result } from "../../../kv/result.ts";
 import { parseNothing } from "../../parse/json-body.ts";
+import { type Context, type ExchangeCall, type Target } from "../context.ts";
 import type { Exchange } from "../exchange/exchange.ts";
-import type { PendingRequests } from "../exchange/pending-requests.ts";
+import { revisionHeaders } from "../exchange/header.ts";
 import { parseQuery } from "../exchange/query.ts";
-import { answerRefusal } from "../exchange/refusal.ts";
-import { parseOpeningAsk, submitWrite } from "./write-options.ts";
+import { parseOpeningName } from "./idempotency.ts";
+import { answerRefusal } from "./response.ts";
+import { parseWriteAsk, unconditionalFields, writeOptionsOf, writeParameters } from "./write-options.ts";
 
-const parameters: readonly string[] = ["redirect"];
+export function openWriteSession(context: Context, call: ExchangeCall, { query }: Target): void {
+  call.request.kind = "write";
+  const ask = parseWriteAsk(call, query, parseQuery(query, writeParameters), unconditionalFields, parseOpeningName);
+  context.receiveJson(call, (body) => {
+    parseNothing(body);
+    const operation = { kind: "sessionOpen", sessionId: freshId() } as const;
+    context.service.kv.write(call, operation, writeOptionsOf(call, ask, body), sendSession);
+  });
+}
 
-export class WriteSessions {
-  readonly #requests: PendingRequests;
-
-  constructor(requests: PendingRequests) {
-    this.#requests = requests;
-  }
-
-  onOpen(exchange: Exchange, text: string): void {
-    exchange.kind = "write";
-    const ask = parseOpeningAsk(this.#requests, exchange, { text, parameters: parseQuery(text, parameters) });
-    this.#requests.receive(exchange, this.#requests.options.bodyBytesMax, (body) => {
-      parseNothing(body);
-      submitWrite(this.#requests, exchange, this, {
-        operation: { kind: "sessionOpen", sessionId: freshId() },
-        ask,
-        body,
-      });
-    });
-  }
-
-  answer(exchange: Exchange, outcome: Outcome): void {
-    if (outcome.kind !== "applied") return;
-    const { revision, result } = outcome;
-    const headers = ["Balsa-Revision", String(revision)];
-    if (result.kind !== "sessionOpened") return answerRefusal(exchange, result, headers);
-    exchange.json(201, { id: Buffer.from(result.sessionId).toString("latin1") }, headers);
-  }
+function sendSession(exchange: Exchange, revision: number, result: Result): void {
+  const headers = revisionHeaders(revision);
+  if (result.kind !== "sessionOpened") return answerRefusal(exchange, result, headers);
+  exchange.json(201, { id: Buffer.from(result.sessionId).toString("latin1") }, headers);
 }
 
 /** In characters that a header takes as they are, 6 random bits each. */

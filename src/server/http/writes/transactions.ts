@@ -3,90 +3,58 @@
  * `POST /txn`: as a command when it may change something, else as a read.
  */
 
-import type { Outcome } from "../../../actors/ingress/request.ts";
 import type { Result, TransactionResult } from "../../../kv/result.ts";
-import { isReadOnly, type Transaction } from "../../../kv/transaction.ts";
+import { isReadOnly } from "../../../kv/transaction.ts";
 import { bad } from "../../parse/fields.ts";
 import { itemObject } from "../../parse/item-json.ts";
-import { type MomentReads, momentHeaders } from "../../service/reads.ts";
+import { type Context, type ExchangeCall, type Target } from "../context.ts";
 import type { Exchange } from "../exchange/exchange.ts";
-import { conditionFields, parseMinRevision, parseTimeoutMs, refuseFields } from "../exchange/header.ts";
-import type { PendingRequests } from "../exchange/pending-requests.ts";
-import { levelParameters, parseLevel, parseQuery, type QueryParameters } from "../exchange/query.ts";
-import { answerRefusal } from "../exchange/refusal.ts";
+import {
+  conditionFields,
+  parseMinRevision,
+  refuseFields,
+  revisionHeaders,
+  validateTimeout,
+} from "../exchange/header.ts";
+import { levelParameters, parseLevel, parseQuery } from "../exchange/query.ts";
 import { parseWriteName } from "./idempotency.ts";
+import { answerRefusal } from "./response.ts";
 import { parseTransaction } from "./transaction-body.ts";
-import { parseWriteAsk, submitWrite } from "./write-options.ts";
+import { parseWriteAsk, writeOptionsOf } from "./write-options.ts";
 
 const readsOnly: readonly string[] = ["level", "max-age"];
 
-export class Transactions {
-  readonly #requests: PendingRequests;
-  readonly #moments: MomentReads;
-
-  constructor(requests: PendingRequests, moments: MomentReads) {
-    this.#requests = requests;
-    this.#moments = moments;
-  }
-
-  onRequest(exchange: Exchange, text: string): void {
-    const { options } = this.#requests;
-    const { headers } = exchange.request;
-    exchange.kind = "write";
-    const parameters = parseQuery(text, levelParameters);
-    parseLevel(parameters);
-    refuseFields(headers, conditionFields);
-    parseMinRevision(headers);
-    parseTimeoutMs(headers, options.defaultTimeoutMs);
-    parseWriteName(exchange.request);
-    this.#requests.receive(exchange, options.bodyBytesMax, (body) => {
-      const transaction = parseTransaction(body, options);
-      if (isReadOnly(transaction)) this.#read(exchange, transaction, parameters);
-      else this.#write(exchange, transaction, { text, parameters, body });
-    });
-  }
-
-  /** The name of a write has nothing to do here: what only reads may be sent again as it is. */
-  #read(exchange: Exchange, transaction: Transaction, parameters: QueryParameters): void {
-    exchange.receiving = false;
-    this.#moments.submit(exchange, {
-      level: parseLevel(parameters),
-      revision: undefined,
-      asked: { kind: "operation", operation: { kind: "txn", transaction } },
-      onMoment: async ({ moment, ageMs }) => {
-        const { revision } = moment;
-        const result = await moment.transact(transaction);
-        answerTransaction(exchange, { revision, result, headers: momentHeaders(revision, ageMs) });
-      },
-    });
-  }
-
-  #write(
-    exchange: Exchange,
-    transaction: Transaction,
-    {
-      text,
-      parameters,
-      body,
-    }: { readonly text: string; readonly parameters: QueryParameters; readonly body: Uint8Array },
-  ): void {
-    const level = readsOnly.find((name) => parameters.has(name));
-    if (level !== undefined) throw bad(`${level} belongs to reads, and this transaction can change something`);
-    const ask = parseWriteAsk(this.#requests, exchange, { text, parameters });
-    submitWrite(this.#requests, exchange, this, { operation: { kind: "txn", transaction }, ask, body });
-  }
-
-  answer(exchange: Exchange, outcome: Outcome): void {
-    if (outcome.kind !== "applied") return;
-    const { revision, result } = outcome;
-    answerTransaction(exchange, { revision, result, headers: momentHeaders(revision, -1) });
-  }
+export function runTransaction(context: Context, call: ExchangeCall, { query }: Target): void {
+  const { service, options } = context;
+  const exchange = call.request;
+  const { headers } = exchange.request;
+  exchange.kind = "write";
+  const parameters = parseQuery(query, levelParameters);
+  const level = parseLevel(parameters);
+  refuseFields(headers, conditionFields);
+  parseMinRevision(headers);
+  validateTimeout(headers);
+  parseWriteName(exchange.request);
+  context.receiveJson(call, (body) => {
+    const transaction = parseTransaction(body, options);
+    if (isReadOnly(transaction)) {
+      // The request id is ignored: a read is safe to repeat.
+      service.kv.readTxn(call, transaction, level, ({ revision, ageMs }, result) =>
+        answerTransaction(exchange, revision, result, ageMs),
+      );
+      exchange.kind = "list";
+      return;
+    }
+    const readParameter = readsOnly.find((name) => parameters.has(name));
+    if (readParameter !== undefined)
+      throw bad(`${readParameter} belongs to reads, and this transaction can change something`);
+    const writeOptions = writeOptionsOf(call, parseWriteAsk(call, query, parameters), body);
+    service.kv.write(call, { kind: "txn", transaction }, writeOptions, answerTransaction);
+  });
 }
 
-function answerTransaction(
-  exchange: Exchange,
-  { revision, result, headers }: { readonly revision: number; readonly result: Result; readonly headers: string[] },
-): void {
+function answerTransaction(exchange: Exchange, revision: number, result: Result, ageMs = -1): void {
+  const headers = revisionHeaders(revision, ageMs);
   if (result.kind !== "txn") return answerRefusal(exchange, result, headers);
   const { succeeded, results } = result;
   if (results !== null) return exchange.json(200, { succeeded, revision, results: results.map(resultObject) }, headers);

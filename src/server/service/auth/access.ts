@@ -1,176 +1,208 @@
 /**
  * @module
- * Who sends a request, and whether all of it is allowed. `src/kv/permission.ts` judges; this knows the tokens, and asks again
- * whenever time has passed: a token may have been revoked since, or its end may have come.
+ * Authentication, which turns a request into a `Call`, and the permission checks on a call. `isAllowed` has the rules.
+ * Operations check again after each wait, because a token may have been revoked or may have expired in the meantime.
  */
 
 import { timingSafeEqual } from "node:crypto";
-import type { TokenMode } from "../../../actors/protocol/config.ts";
 import { BalsaError, StartError } from "../../../base/errors/balsa-error.ts";
 import { type Asked, isAllowed } from "../../../kv/permission.ts";
-import type { Exchange } from "../../http/exchange/exchange.ts";
-import type { HttpOptions } from "../../http/exchange/options.ts";
 import type { Backend } from "../backend.ts";
+import type { ServiceOptions } from "../options.ts";
+import type { ServiceRequest } from "../request.ts";
 import { Credential } from "./credential.ts";
 import { forbiddenDetail } from "./forbidden.ts";
-import { OpenAnswers } from "./open-streams.ts";
+import { OpenStreams } from "./open-streams.ts";
 import { type Grant, TokenTable } from "./token-table.ts";
 
-/** What a route asks for. `data`: what its request says, once that is decoded (`Access.require`). */
-export type Right = "none" | "observe" | "admin" | "data";
+/** A class of operations. `data` needs the permissions of the keys that the operation names. */
+export type Scope = "observe" | "admin" | "data";
 
 /** Calls `onCaughtUp` once this node has applied everything that was answered anywhere before now; else refuses. */
-export type CatchUp = (exchange: Exchange, onCaughtUp: () => void) => void;
+export type CatchUp = (call: Call, onCaughtUp: () => void) => void;
+
+/** The state that all calls are checked against. */
+interface AuthState {
+  readonly backend: Backend;
+  readonly options: ServiceOptions;
+  readonly tokens: TokenTable;
+  readonly streams: OpenStreams;
+}
+
+/**
+ * An authenticated request. Every operation of the service takes one. Only the type is exported, and its private fields
+ * make it nominal, so `Access` is the only source of calls.
+ */
+class Call<Request extends ServiceRequest = ServiceRequest> {
+  readonly request: Request;
+  /** The token that it was sent with; undefined where it needs none. */
+  readonly grant: Grant | undefined;
+  /** The node whose certificate authenticated it; empty for any other request. */
+  readonly node: string;
+  readonly #state: AuthState;
+  #isCertificateChecked = false;
+
+  constructor(state: AuthState, request: Request, grant: Grant | undefined, node: string) {
+    this.#state = state;
+    this.request = request;
+    this.grant = grant;
+    this.node = node;
+  }
+
+  /** Whether every check passes: the request needs no credentials, or has this node's own token. */
+  get isUnrestricted(): boolean {
+    return this.grant === undefined && this.node === "";
+  }
+
+  /** Whether the token or certificate is still valid. */
+  get isValid(): boolean {
+    const { backend, tokens } = this.#state;
+    return this.grant === undefined ? !isRevoked(backend, this.node) : tokens.isValid(this.grant);
+  }
+
+  /** Lets a protocol reject a call before it parses the rest. Optional: each operation authorizes the call itself. */
+  precheck(scope: Scope): void {
+    if (scope === "data") this.#checkCertificate();
+    else this.authorize({ kind: scope });
+  }
+
+  /** Throws FORBIDDEN if the token lacks a permission, and UNAUTHENTICATED if it is no longer valid. */
+  authorize(action: Asked): void {
+    if (action.kind !== "observe") this.#checkCertificate();
+    const { grant } = this;
+    if (grant === undefined) return;
+    if (!this.isValid) throw wrongToken();
+    if (!isAllowed(action, grant.token.rights)) throw new BalsaError("FORBIDDEN", forbiddenDetail(grant, action));
+  }
+
+  /** A node that has lost touch with its leader serves no read for a token that may be revoked by now. */
+  requireCurrent(): void {
+    if (this.grant !== undefined) this.#requireFresh("tokens");
+  }
+
+  /** Throws UNAUTHENTICATED if the request came with a node's certificate that has been revoked since. */
+  requireNode(): void {
+    if (this.node !== "" && !this.isValid) throw revokedCertificate(this.node);
+  }
+
+  /** Aborts the request as soon as its credentials become invalid, until the returned function is called. */
+  abortOnRevocation(): () => void {
+    return this.isUnrestricted ? () => undefined : this.#state.streams.add(this);
+  }
+
+  /** The token to send with a request to another node. This node's own token is never forwarded. */
+  get forwardedAuthorization(): string | undefined {
+    const { authorization, connection } = this.request;
+    if (authorization === undefined) return undefined;
+    return isLocalToken(Credential.of(connection, authorization), this.#state.options) ? undefined : authorization;
+  }
+
+  #checkCertificate(): void {
+    if (this.node === "" || this.#isCertificateChecked) return;
+    // Unlike a write with a token, one with a certificate is not authorized again when it is applied.
+    if (this.#state.options.tokens === "required") this.#requireFresh("certificates");
+    this.#isCertificateChecked = true;
+  }
+
+  #requireFresh(credentials: "tokens" | "certificates"): void {
+    const { backend, options } = this.#state;
+    const freshAtMs = backend.freshAtMs();
+    if (freshAtMs !== 0 && backend.nowMs() - freshAtMs <= options.stateAgeMsMax) return;
+    const detail = `this node has heard no leader for ${options.stateAgeMsMax / 1_000} s, and cannot tell which ${credentials} are valid`;
+    throw new BalsaError("NO_LEADER", detail);
+  }
+}
+
+export type { Call };
 
 export class Access {
-  readonly #backend: Backend;
-  readonly #mode: TokenMode;
-  readonly #localTokenHash: Uint8Array;
-  readonly #stateAgeMsMax: number;
+  readonly #state: AuthState;
+  readonly #catchUp: CatchUp;
   #hadTokens = false;
   /** The list that open responses were last checked against. */
   #revokedNodes: readonly string[] | undefined;
-  readonly #tokens: TokenTable;
-  readonly #open: OpenAnswers;
-  readonly #catchUp: CatchUp;
 
-  constructor(
-    backend: Backend,
-    { tokens, localTokenHash, stateAgeMsMax }: Pick<HttpOptions, "tokens" | "localTokenHash" | "stateAgeMsMax">,
-    catchUp: CatchUp,
-  ) {
-    this.#backend = backend;
+  constructor(backend: Backend, options: ServiceOptions, catchUp: CatchUp) {
+    const streams = new OpenStreams();
+    this.#state = { backend, options, tokens: new TokenTable(backend.settings), streams };
     this.#catchUp = catchUp;
-    this.#mode = tokens;
-    this.#localTokenHash = localTokenHash;
-    this.#stateAgeMsMax = stateAgeMsMax;
-    this.#tokens = new TokenTable(backend.settings);
-    this.#open = new OpenAnswers(({ grant, node }) =>
-      grant === undefined ? !this.#isRevoked(node) : this.#tokens.isValid(grant),
-    );
-    backend.settings.onChange("tokens", () => this.#open.look());
+    backend.settings.onChange("tokens", () => streams.abortInvalid());
   }
 
   /**
-   * Finds out who sends the request, and whether they may use this route. False when this node does not know the token,
-   * or knows the certificate as revoked: then `admitLater` decides. Throws UNAUTHENTICATED and FORBIDDEN.
+   * Returns undefined if this node does not know the token, or knows the certificate as revoked: `authenticateLater` then
+   * decides. Throws UNAUTHENTICATED.
    */
-  admit(exchange: Exchange, right: Right): boolean {
-    if (this.#mode === "off" || right === "none") return true;
-    const { headers, socket } = exchange.request;
-    if (headers.authorization === undefined) {
-      const node = this.#backend.nodeAt(socket);
-      if (node !== undefined) return this.#admitNode(exchange, node, right) || this.#mode === "accepted";
-      if (this.#mode === "accepted") return true;
+  authenticate<Request extends ServiceRequest>(request: Request): Call<Request> | undefined {
+    const { backend, options, tokens } = this.#state;
+    if (options.tokens === "off") return this.#unrestricted(request);
+    const { authorization, connection } = request;
+    if (authorization === undefined) {
+      const node = backend.nodeAt(connection);
+      if (node !== undefined && !isRevoked(backend, node)) return this.#nodeCall(request, node);
+      if (options.tokens === "accepted") return this.#unrestricted(request);
+      if (node !== undefined) return undefined;
       throw new BalsaError(
         "UNAUTHENTICATED",
         "this cluster takes requests with a token: Authorization: Bearer <token>",
       );
     }
-    const credential = Credential.of(socket, headers.authorization);
-    if (timingSafeEqual(credential.hash, this.#localTokenHash)) {
-      exchange.sender = "the owner of this node";
-      return true;
+    const credential = Credential.of(connection, authorization);
+    if (isLocalToken(credential, options)) {
+      request.sender = "the owner of this node";
+      return this.#unrestricted(request);
     }
-    if (!this.#backend.settings.isKnown)
+    if (!backend.settings.isKnown)
       throw new BalsaError("TOO_STALE", "this node has not read yet which tokens there are");
-    const grant = this.#tokens.grantOf(credential);
-    if (grant === undefined) return false;
-    this.#enter(exchange, grant, right);
-    return true;
+    const grant = tokens.grantOf(credential);
+    return grant === undefined ? undefined : this.#tokenCall(request, grant);
   }
 
-  /** A node's certificate grants everything. False when it is revoked. */
-  #admitNode(exchange: Exchange, node: string, right: Right): boolean {
-    if (this.#isRevoked(node)) return false;
-    if (this.#mode === "required") {
-      if (!this.#backend.isStarted())
-        throw new BalsaError("TOO_STALE", "this node has not read yet which nodes were removed");
-      // Unlike a write with a token, one with a certificate is not authorized again when it is applied.
-      if (right !== "observe") this.#requireFresh("certificates");
-    }
-    exchange.node = node;
-    exchange.sender = node;
-    exchange.onOpen = (open) => this.#open.follow(open);
-    return true;
+  /**
+   * For an unknown token, or a revoked certificate. The token may just have been created, or the node added, and a client
+   * does not retry UNAUTHENTICATED at another node. So this node catches up first.
+   */
+  authenticateLater<Request extends ServiceRequest>(request: Request, onCall: (call: Call<Request>) => void): void {
+    const { backend, tokens } = this.#state;
+    const { authorization, connection } = request;
+    const node = authorization === undefined ? backend.nodeAt(connection) : undefined;
+    // This call only waits for the read barrier. It never reaches the protocol.
+    this.#catchUp(this.#unrestricted(request), () => {
+      if (node === undefined) {
+        const grant = tokens.grantOf(Credential.of(connection, authorization ?? ""));
+        if (grant === undefined) throw wrongToken();
+        return onCall(this.#tokenCall(request, grant));
+      }
+      if (!isRevoked(backend, node)) return onCall(this.#nodeCall(request, node));
+      request.sender = `removed node ${node}`;
+      throw revokedCertificate(node);
+    });
   }
 
-  #isRevoked(node: string): boolean {
-    return this.#backend.revokedNodes()?.includes(node) ?? false;
+  #unrestricted<Request extends ServiceRequest>(request: Request): Call<Request> {
+    return new Call(this.#state, request, undefined, "");
   }
 
-  /** Throws UNAUTHENTICATED if the request came with a node's certificate that has been revoked since. */
-  requireNode({ node }: Exchange): void {
-    if (node !== "" && this.#isRevoked(node)) throw revokedCertificate(node);
+  #tokenCall<Request extends ServiceRequest>(request: Request, grant: Grant): Call<Request> {
+    request.sender = `token ${grant.name}`;
+    return new Call(this.#state, request, grant, "");
+  }
+
+  /** A node's certificate grants every permission. */
+  #nodeCall<Request extends ServiceRequest>(request: Request, node: string): Call<Request> {
+    const { backend, options } = this.#state;
+    if (options.tokens === "required" && !backend.isStarted())
+      throw new BalsaError("TOO_STALE", "this node has not read yet which nodes were removed");
+    request.sender = node;
+    return new Call(this.#state, request, undefined, node);
   }
 
   /** Cuts the open responses of nodes that were removed since the last call. */
   closeRevokedStreams(): void {
-    const revoked = this.#backend.revokedNodes();
+    const revoked = this.#state.backend.revokedNodes();
     if (revoked === this.#revokedNodes) return;
     this.#revokedNodes = revoked;
-    this.#open.look();
-  }
-
-  /**
-   * For a token that this node does not know, or a revoked certificate. The token may have been created, or the node added,
-   * a moment ago, and a client does not retry a 401 at another node. So this node catches up first. `onAdmitted` serves
-   * the request.
-   */
-  admitLater(exchange: Exchange, right: Right, onAdmitted: () => void): void {
-    const { headers, socket } = exchange.request;
-    const { authorization } = headers;
-    const node = authorization === undefined ? this.#backend.nodeAt(socket) : undefined;
-    this.#catchUp(exchange, () => {
-      if (node === undefined) {
-        const grant = this.#tokens.grantOf(Credential.of(socket, authorization ?? ""));
-        if (grant === undefined) throw wrongToken();
-        this.#enter(exchange, grant, right);
-      } else if (!this.#admitNode(exchange, node, right)) {
-        exchange.sender = `removed node ${node}`;
-        throw revokedCertificate(node);
-      }
-      onAdmitted();
-    });
-  }
-
-  #enter(exchange: Exchange, grant: Grant, right: Right): void {
-    exchange.grant = grant;
-    exchange.sender = `token ${grant.name}`;
-    exchange.onOpen = (open) => this.#open.follow(open);
-    if (right === "observe" || right === "admin") this.require(exchange, { kind: right });
-  }
-
-  /**
-   * Throws FORBIDDEN unless the request's token has the right to all of it, and UNAUTHENTICATED when there is no such token
-   * any more. To be asked when the request is decoded, and again when it is answered from a state that it waited for.
-   */
-  require(exchange: Exchange, asked: Asked): void {
-    const { grant } = exchange;
-    if (grant === undefined) return;
-    if (!this.#tokens.isValid(grant)) throw wrongToken();
-    if (!isAllowed(asked, grant.token.rights)) throw new BalsaError("FORBIDDEN", forbiddenDetail(grant, asked));
-    exchange.isJudged = true;
-  }
-
-  /** What a request that this node passes on shows there. Its own token is for nobody else: it is known by its certificate. */
-  authorizationFor({ request }: Exchange): string | undefined {
-    const { authorization } = request.headers;
-    if (authorization === undefined) return undefined;
-    const isOwn = timingSafeEqual(Credential.of(request.socket, authorization).hash, this.#localTokenHash);
-    return isOwn ? undefined : authorization;
-  }
-
-  /** A node that has lost touch with its leader serves no read for a token that may be revoked by now. */
-  requireCurrent({ grant }: Exchange): void {
-    if (grant !== undefined) this.#requireFresh("tokens");
-  }
-
-  #requireFresh(credentials: "tokens" | "certificates"): void {
-    const freshAtMs = this.#backend.freshAtMs();
-    if (freshAtMs !== 0 && this.#backend.nowMs() - freshAtMs <= this.#stateAgeMsMax) return;
-    const detail = `this node has heard no leader for ${this.#stateAgeMsMax / 1_000} s, and cannot tell which ${credentials} are valid`;
-    throw new BalsaError("NO_LEADER", detail);
+    this.#state.streams.abortInvalid();
   }
 
   /**
@@ -178,10 +210,11 @@ export class Access {
    * make others can be over or revoked: for that, the programs that have theirs are not to lose the node when it restarts.
    */
   requireTokens(): void {
-    if (this.#mode !== "required" || this.#hadTokens) return;
-    if (this.#tokens.isEmpty) throw new StartError(noTokens);
+    const { backend, options, tokens } = this.#state;
+    if (options.tokens !== "required" || this.#hadTokens) return;
+    if (tokens.isEmpty) throw new StartError(noTokens);
     this.#hadTokens = true;
-    if (!this.#tokens.hasAdmin) this.#backend.warn(noAdmin, {});
+    if (!tokens.hasAdmin) backend.warn(noAdmin, {});
   }
 }
 
@@ -190,6 +223,14 @@ const noTokens =
   "then start with --tokens required";
 const noAdmin =
   "no valid token may make others: run balsa token create NAME --admin --data DIRECTORY with this node's directory";
+
+function isRevoked(backend: Backend, node: string): boolean {
+  return backend.revokedNodes()?.includes(node) ?? false;
+}
+
+function isLocalToken({ hash }: Credential, { localTokenHash }: ServiceOptions): boolean {
+  return timingSafeEqual(hash, localTokenHash);
+}
 
 function revokedCertificate(node: string): BalsaError {
   const detail = `${node} was removed from this cluster: its certificate grants nothing until an admin runs balsa member add ${node}`;

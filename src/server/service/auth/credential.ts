@@ -4,13 +4,12 @@
  */
 
 import { createHash } from "node:crypto";
-import type { Socket } from "node:net";
 import { isSameSecret } from "./same-secret.ts";
 
 /** The scheme, and what follows it. Schemes are compared without case (RFC 9110, section 11.1). */
 const form = /^(bearer|basic) +([\w.~+/-]+=*) *$/i;
 
-const last = new WeakMap<Socket, Credential>();
+const last = new WeakMap<object, Credential>();
 
 export class Credential {
   /** SHA-256 of the secret. */
@@ -25,11 +24,11 @@ export class Credential {
   }
 
   /** That of the last request on the connection, if it said the same. */
-  static of(socket: Socket, header: string): Credential {
-    const known = last.get(socket);
+  static of(connection: object, header: string): Credential {
+    const known = last.get(connection);
     if (known !== undefined && isSameSecret(known.#header, header)) return known;
     const credential = new Credential(header);
-    last.set(socket, credential);
+    last.set(connection, credential);
     return credential;
   }
 }

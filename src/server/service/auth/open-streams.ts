@@ -3,32 +3,35 @@
  * Open responses: watches, streams, backups. They are cut when their token or certificate is revoked, or the token expires.
  */
 
-import type { Exchange } from "../../http/exchange/exchange.ts";
+import type { ServiceRequest } from "../request.ts";
 
-/** How late the end of a token may be noticed. */
-const lookMs = 250;
+/** The longest delay before an expired token is noticed. */
+const checkIntervalMs = 250;
 
-export class OpenAnswers {
-  readonly #isValid: (exchange: Exchange) => boolean;
-  readonly #open = new Set<Exchange>();
-  #ticker: NodeJS.Timeout | undefined;
+interface StreamingCall {
+  readonly isValid: boolean;
+  readonly request: Pick<ServiceRequest, "abort">;
+}
 
-  constructor(isValid: (exchange: Exchange) => boolean) {
-    this.#isValid = isValid;
+export class OpenStreams {
+  /** One entry for each stream: a call may have several. */
+  readonly #streams = new Set<{ readonly call: StreamingCall }>();
+  #timer: NodeJS.Timeout | undefined;
+
+  /** Returns the function to call when the stream has ended. */
+  add(call: StreamingCall): () => void {
+    const stream = { call };
+    this.#streams.add(stream);
+    this.#timer ??= setInterval(() => this.abortInvalid(), checkIntervalMs).unref();
+    return () => {
+      this.#streams.delete(stream);
+      if (this.#streams.size > 0) return;
+      clearInterval(this.#timer);
+      this.#timer = undefined;
+    };
   }
 
-  follow(exchange: Exchange): void {
-    this.#open.add(exchange);
-    this.#ticker ??= setInterval(() => this.look(), lookMs).unref();
-    exchange.response.once("close", () => {
-      this.#open.delete(exchange);
-      if (this.#open.size > 0) return;
-      clearInterval(this.#ticker);
-      this.#ticker = undefined;
-    });
-  }
-
-  look(): void {
-    for (const exchange of this.#open) if (!this.#isValid(exchange)) exchange.request.socket.destroy();
+  abortInvalid(): void {
+    for (const { call } of this.#streams) if (!call.isValid) call.request.abort();
   }
 }

@@ -3,7 +3,9 @@
  * What has been written to watches and not been taken by their clients, and how much of that there may be.
  */
 
-import type { Watcher } from "./watcher.ts";
+interface Watcher {
+  readonly backlog: number;
+}
 
 export interface BacklogBounds {
   /** Of one watch. */

@@ -9,9 +9,9 @@ import { Slice } from "../../../base/async/time-slice.ts";
 import { assert } from "../../../base/errors/assert.ts";
 import { afterRevision, type ChangePosition } from "../../../kv/rows/keys.ts";
 import type { ChangesRead } from "../../../kv/state-view.ts";
-import { ChangeEvent } from "../../http/watch/event.ts";
 import type { Backend } from "../backend.ts";
 import { WatchIndex } from "./by-key.ts";
+import { ChangeEvent } from "./sink.ts";
 import { readAfter, type WatchRead } from "./step.ts";
 import { isAbove, isEnd, type Watcher } from "./watcher.ts";
 

@@ -8,10 +8,10 @@ import { Semaphore } from "../../../base/async/semaphore.ts";
 import { Slice } from "../../../base/async/time-slice.ts";
 import { afterRevision } from "../../../kv/rows/keys.ts";
 import type { ChangesRead } from "../../../kv/state-view.ts";
-import { ChangeEvent } from "../../http/watch/event.ts";
 import type { Backend } from "../backend.ts";
 import type { PastRoom } from "./catch-up-budget.ts";
 import type { WatchFeed } from "./feed.ts";
+import { ChangeEvent } from "./sink.ts";
 import { readAfter } from "./step.ts";
 import type { Watcher } from "./watcher.ts";
 
@@ -85,7 +85,7 @@ export class WatchHistory {
       if (change.revision !== revision) watcher.reach(afterRevision(revision));
       revision = change.revision;
       const event = new ChangeEvent(change);
-      const { length } = event.encode(watcher.ask.previous, true);
+      const length = watcher.sizeOf(event);
       if (!this.#room.take(watcher, length)) {
         watcher.pause();
         if (!this.#room.take(watcher, length)) return { kind: "full", bytes: length };

@@ -3,21 +3,18 @@
  * One watch: how far it is, and the stream that its events go to.
  */
 
-import { afterRevision, type ChangePosition } from "../../../kv/rows/keys.ts";
-import { type ChangeEvent, encodeBeginning, encodeLagged, encodeProgress } from "../../http/watch/event.ts";
-import type { WatchAsk } from "../../http/watch/query.ts";
+import { afterRevision, type ChangePosition, type KeyRange } from "../../../kv/rows/keys.ts";
 import type { Backlogs } from "./backlogs.ts";
+import type { ChangeEvent, WatchSink } from "./sink.ts";
 
-/** What a watch needs of the response that it streams to. */
-export interface EventSink {
-  /** Bytes written that the client's connection has not taken yet. */
-  readonly writableLength: number;
-  /** Null while the answer waits behind another of its connection. `setTimeout` cuts it when nothing moves for so long; 0 does not. */
-  readonly socket: { cork(): void; uncork(): void; setTimeout(milliseconds: number): unknown } | null;
-  /** `onTaken` is called once the client's connection has taken them; with an error, when it never will. */
-  write(bytes: Uint8Array, onTaken: (error?: Error | null) => void): unknown;
-  end(): unknown;
-  destroy(): unknown;
+export interface WatchAsk {
+  readonly range: KeyRange;
+  /** The key when it is a single one; null when it is a range. */
+  readonly key: Uint8Array | null;
+  /** The changes after it; null: from now on. */
+  readonly after: ChangePosition | null;
+  /** The watch ends when this node's state is older; infinite: it does not. */
+  readonly maxAgeMs: number;
 }
 
 /** Counted over all watches since the node began. */
@@ -26,8 +23,6 @@ export interface WatchTally {
   lagged: number;
 }
 
-/** A reader whose watch was ended has so long to take what is left. */
-const lingerMs = 10_000;
 /** One that reads the past and takes nothing for so long is cut off. */
 const stallMsMax = 30_000;
 /** The same while others wait for the room that it has taken. */
@@ -41,36 +36,32 @@ const pieceBytes = 64 * 1024;
  */
 export class Watcher {
   readonly ask: WatchAsk;
-  readonly #sink: EventSink;
+  readonly #sink: WatchSink;
   readonly #backlogs: Backlogs;
   readonly #tally: WatchTally;
   /** Everything that it watches is given or held up to here. */
   #position: ChangePosition;
   #held: ChangeEvent | null = null;
-  #pieces: Buffer[] = [];
-  #gathered = 0;
   #ended = false;
   /** Set while `drained` waits. */
   #onDrained: (() => void) | null = null;
   #isHurried = false;
-  readonly #onTaken = (error?: Error | null): void => {
-    if (!error && this.backlog === 0) this.#onDrained?.();
-  };
-  #linger: NodeJS.Timeout | undefined;
   /** `performance.now()` when bytes were last written. */
   wroteAtMs: number = performance.now();
 
-  constructor(ask: WatchAsk, after: ChangePosition, sink: EventSink, backlogs: Backlogs, tally: WatchTally) {
+  constructor(ask: WatchAsk, after: ChangePosition, sink: WatchSink, backlogs: Backlogs, tally: WatchTally) {
     this.ask = ask;
     this.#position = after;
     this.#sink = sink;
     this.#backlogs = backlogs;
     this.#tally = tally;
+    sink.onDrained = () => this.#onDrained?.();
   }
 
   /** Writes what each stream begins with. */
   begin(): void {
-    this.#write(encodeBeginning(isEnd(this.#position) ? this.#position.revision : null));
+    this.#sink.sendCreated(isEnd(this.#position) ? this.#position.revision : null);
+    this.#onSent();
   }
 
   get position(): ChangePosition {
@@ -94,14 +85,14 @@ export class Watcher {
 
   /** Whether it takes its events more slowly than they come. */
   get isBehind(): boolean {
-    return !this.#ended && this.#backlogs.isTooMuch(this, this.#sink.writableLength);
+    return !this.#ended && this.#backlogs.isTooMuch(this, this.#sink.backlog);
   }
 
   /** Takes a change of a key that it watches. Gives whether it was new to it. */
   take(event: ChangeEvent): boolean {
     if (this.#ended || !isAbove(event.change, this.#position)) return false;
     const held = this.#held;
-    if (held !== null) this.#gather(held.encode(this.ask.previous, held.change.revision !== event.change.revision));
+    if (held !== null) this.#gather(held, held.change.revision !== event.change.revision);
     this.#held = event;
     this.#position = { revision: event.change.revision, ordinal: event.change.ordinal };
     return true;
@@ -113,7 +104,7 @@ export class Watcher {
     if (isAbove(through, this.#position)) this.#position = through;
     const held = this.#held;
     if (held !== null && isAbove(through, held.change) && (isEnd(through) || through.revision > held.change.revision)) {
-      this.#gather(held.encode(this.ask.previous, true));
+      this.#gather(held, true);
       this.#held = null;
     }
     this.#flush();
@@ -123,33 +114,32 @@ export class Watcher {
   keepAlive(through: ChangePosition | null): void {
     if (this.#ended) return;
     if (through !== null && this.#held === null && isAbove(through, this.#position)) this.#position = through;
-    this.#write(encodeProgress(this.isWhole ? this.#position.revision : null));
+    this.#sink.sendProgress(this.isWhole ? this.#position.revision : null);
+    this.#onSent();
   }
 
   /** Resolves when the client has taken all that was written, or is gone. Nothing is written to it meanwhile. */
   async drained(): Promise<void> {
     if (this.#ended || this.backlog === 0) return;
-    // The socket's own time limit sees also a part of one large write being taken.
-    const { socket } = this.#sink;
-    socket?.setTimeout(stallMsMax);
+    this.#sink.setStallTimeout(stallMsMax);
     await new Promise<void>((resolve) => {
       this.#onDrained = resolve;
     });
     this.#onDrained = null;
     this.#isHurried = false;
-    socket?.setTimeout(0);
+    this.#sink.setStallTimeout(0);
   }
 
   /** Others wait for the room that it has taken: when it takes nothing, it is cut off sooner. */
   hurry(): void {
     if (this.#isHurried || this.#onDrained === null) return;
     this.#isHurried = true;
-    this.#sink.socket?.setTimeout(hurriedStallMsMax);
+    this.#sink.setStallTimeout(hurriedStallMsMax);
   }
 
   /** It is known that another event of the same command follows, and not when: what is held back need not wait for it. */
   pause(): void {
-    if (this.#held !== null) this.#gather(this.#held.encode(this.ask.previous, false));
+    if (this.#held !== null) this.#gather(this.#held, false);
     this.#held = null;
     this.#flush();
   }
@@ -170,63 +160,56 @@ export class Watcher {
     if (this.#ended) return;
     this.#ended = true;
     this.#held = null;
-    this.#pieces = [];
     this.#sink.end();
-    this.#linger = setTimeout(() => this.#sink.destroy(), lingerMs).unref();
     this.#onDrained?.();
   }
 
   /** The client is gone. */
   close(): void {
-    clearTimeout(this.#linger);
     this.#ended = true;
     this.#held = null;
-    this.#pieces = [];
+    this.#sink.close();
     this.#backlogs.remove(this);
     this.#onDrained?.();
   }
 
   #lag(revision: number): void {
     this.#tally.lagged++;
-    this.#write(encodeLagged(revision));
+    this.#sink.sendLagged(revision);
+    this.#onSent();
     this.end();
   }
 
-  #gather(bytes: Buffer): void {
+  #gather(event: ChangeEvent, isLast: boolean): void {
     this.#tally.events++;
-    this.#pieces.push(bytes);
-    this.#gathered += bytes.length;
-    if (this.#gathered >= pieceBytes) this.#flush();
+    this.#sink.add(event, isLast);
+    if (this.#sink.buffered >= pieceBytes) this.#flush();
   }
 
   #flush(): void {
-    if (this.#pieces.length === 0) return;
-    const [only] = this.#pieces;
-    const bytes = this.#pieces.length === 1 && only !== undefined ? only : Buffer.concat(this.#pieces);
-    this.#pieces = [];
-    this.#gathered = 0;
-    this.#write(bytes);
+    if (this.#sink.buffered === 0) return;
+    this.#sink.flush();
+    this.#onSent();
   }
 
-  #write(bytes: Buffer): void {
+  #onSent(): void {
     this.wroteAtMs = performance.now();
-    // Left to itself, node:http writes after the turn: the time it takes would be in nobody's slice.
-    const { socket } = this.#sink;
-    socket?.cork();
-    this.#sink.write(bytes, this.#onTaken);
-    socket?.uncork();
-    this.#backlogs.measure(this, this.#sink.writableLength);
+    this.#backlogs.measure(this, this.backlog);
+  }
+
+  sizeOf(event: ChangeEvent): number {
+    return this.#sink.sizeOf(event);
   }
 
   /** Bytes that the client has not taken. */
   get backlog(): number {
-    return this.#sink.writableLength;
+    return this.#sink.backlog;
   }
 
   /** The same, with what is about to be written. */
   get untaken(): number {
-    const held = this.#held?.encode(this.ask.previous, true).length ?? 0;
-    return this.backlog + this.#gathered + held;
+    const held = this.#held === null ? 0 : this.sizeOf(this.#held);
+    return this.backlog + this.#sink.buffered + held;
   }
 }
 

@@ -5,7 +5,7 @@
 
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import type { ForgetAsk } from "../../../../src/server/cache/peers.ts";
+import type { ForgetAsk } from "../../../../src/server/cache/group.ts";
 import { OwedKeys } from "../../../../src/server/cache/pending-invalidations.ts";
 
 function told(owed: OwedKeys): readonly ForgetAsk[] {

@@ -11,12 +11,14 @@ import type { Ticket } from "../../../../src/actors/ingress/ticket.ts";
 import type { WireSetting } from "../../../../src/actors/protocol/store-ingress.ts";
 import { ownerOf } from "../../../../src/base/cache/owners.ts";
 import type { PortTls } from "../../../../src/base/tls/mode.ts";
-import type { GroupCounts } from "../../../../src/server/cache/group.ts";
-import type { CacheMember } from "../../../../src/server/cache/peers.ts";
-import type { HttpOptions } from "../../../../src/server/http/exchange/options.ts";
-import { HttpServer } from "../../../../src/server/http/server.ts";
+import type { CacheMember, GroupCounts } from "../../../../src/server/cache/group.ts";
 import { ask, type Reply } from "../../../support/server/client.ts";
-import { ManualBackend, manualOptions } from "../../../support/server/manual-backend.ts";
+import {
+  ManualBackend,
+  type ManualOptions,
+  ManualServer,
+  manualOptions,
+} from "../../../support/server/manual-backend.ts";
 import { Stepper, store } from "../../../support/server/stepper.ts";
 import { type Answer, PlayedServer } from "./played-server.ts";
 
@@ -79,13 +81,13 @@ class CacheBackend extends ManualBackend {
 export class CacheNode {
   readonly id: string;
   readonly backend: CacheBackend;
-  readonly server: HttpServer;
+  readonly server: ManualServer;
   port = 0;
 
-  constructor(id: string, backend: CacheBackend, options: Partial<HttpOptions>) {
+  constructor(id: string, backend: CacheBackend, options: Partial<ManualOptions>) {
     this.id = id;
     this.backend = backend;
-    this.server = new HttpServer(backend, { ...manualOptions, ...patient, ...options, nodeId: id });
+    this.server = new ManualServer(backend, { ...manualOptions, ...patient, ...options, nodeId: id });
   }
 
   get(path: string, headers: Record<string, string> = {}): Promise<Reply> {
@@ -114,7 +116,7 @@ export class CacheCluster {
   readonly #servers: PlayedServer[] = [];
 
   /** `documents`: for a node that learns of changes later than the others. */
-  async addNode(options: Partial<HttpOptions> = {}, documents: Documents = this.documents): Promise<CacheNode> {
+  async addNode(options: Partial<ManualOptions> = {}, documents: Documents = this.documents): Promise<CacheNode> {
     const node = new CacheNode(`n${this.nodes.length + 1}`, new CacheBackend(documents, this.members), options);
     node.port = await node.server.listen("127.0.0.1", 0);
     this.members.push({ id: node.id, httpAddr: `127.0.0.1:${node.port}` });

@@ -3,10 +3,13 @@ import { connect as connectPlain, type Socket } from "node:net";
 import { type ConnectionOptions, connect, type TLSSocket } from "node:tls";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import type { HttpOptions } from "../../../../src/server/http/exchange/options.ts";
-import { HttpServer } from "../../../../src/server/http/server.ts";
 import { makeAuthority, makeNodeCertificate } from "../../../support/certificates.ts";
-import { ManualBackend, manualOptions } from "../../../support/server/manual-backend.ts";
+import {
+  ManualBackend,
+  type ManualOptions,
+  ManualServer,
+  manualOptions,
+} from "../../../support/server/manual-backend.ts";
 
 const request = "GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n";
 
@@ -14,7 +17,7 @@ describe("http: a port with TLS", () => {
   const authority = makeAuthority();
   const [first, second, client] = ["n1", "n1", "client"].map((name) => makeNodeCertificate(authority, name));
   const credentials = { cert: first?.cert ?? "", key: first?.key ?? "" };
-  let server: HttpServer;
+  let server: ManualServer;
   let port: number;
   let sockets: Socket[];
   let warnings: string[];
@@ -29,10 +32,10 @@ describe("http: a port with TLS", () => {
     await server.stop(0);
   });
 
-  async function serve(mode: "both" | "required", changes: Partial<HttpOptions> = {}): Promise<void> {
+  async function serve(mode: "both" | "required", changes: Partial<ManualOptions> = {}): Promise<void> {
     const backend = new ManualBackend();
     Object.assign(backend, { warn: (message: string) => void warnings.push(message) });
-    server = new HttpServer(backend, { ...manualOptions, tls: { mode, credentials }, ...changes });
+    server = new ManualServer(backend, { ...manualOptions, tls: { mode, credentials }, ...changes });
     port = await server.listen("127.0.0.1", 0);
   }
 

@@ -2,10 +2,9 @@ import { Socket } from "node:net";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { Connection } from "../../../../src/server/http/connection/connection.ts";
-import { HttpServer } from "../../../../src/server/http/server.ts";
 import { fakeClocks } from "../../../support/fake-clock.ts";
 import { ask, exchangeRaw, RawConnection } from "../../../support/server/client.ts";
-import { ManualBackend, manualOptions } from "../../../support/server/manual-backend.ts";
+import { ManualBackend, ManualServer, manualOptions } from "../../../support/server/manual-backend.ts";
 import { describeEachWay } from "../../../support/server/ways.ts";
 
 const host = "Host: localhost\r\n";
@@ -16,14 +15,14 @@ const takenMax = 1 + manualOptions.pipelinedMax;
 
 describeEachWay("http: a connection with many requests at once", () => {
   let backend: ManualBackend;
-  let server: HttpServer;
+  let server: ManualServer;
   let port: number;
   let answered: number;
   let aheadMax: number;
 
   async function serve(headersTimeoutMs: number): Promise<void> {
     backend = new ManualBackend();
-    server = new HttpServer(backend, { ...manualOptions, headersTimeoutMs, requestTimeoutMs: 20_000 });
+    server = new ManualServer(backend, { ...manualOptions, headersTimeoutMs, requestTimeoutMs: 20_000 });
     port = await server.listen("127.0.0.1", 0);
   }
 
@@ -182,12 +181,12 @@ describeEachWay("http: a connection with many requests at once", () => {
 
 describeEachWay("http: a client that waits for 100 Continue", () => {
   let backend: ManualBackend;
-  let server: HttpServer;
+  let server: ManualServer;
   let port: number;
 
   beforeEach(async () => {
     backend = new ManualBackend();
-    server = new HttpServer(backend, manualOptions);
+    server = new ManualServer(backend, manualOptions);
     port = await server.listen("127.0.0.1", 0);
   });
 

@@ -1,8 +1,7 @@
 import { expect } from "chai";
 import { afterEach, beforeEach, it } from "mocha";
-import { HttpServer } from "../../../../src/server/http/server.ts";
 import { ask, exchangeRaw, problemOf, RawConnection } from "../../../support/server/client.ts";
-import { ManualBackend, manualOptions } from "../../../support/server/manual-backend.ts";
+import { ManualBackend, ManualServer, manualOptions } from "../../../support/server/manual-backend.ts";
 import { describeEachWay } from "../../../support/server/ways.ts";
 
 const host = "Host: localhost\r\n";
@@ -11,7 +10,7 @@ const refusedConnectionsMax = 5;
 
 describeEachWay("http: more connections than are served", () => {
   let backend: ManualBackend;
-  let server: HttpServer;
+  let server: ManualServer;
   let port: number;
   let served: RawConnection;
 
@@ -19,7 +18,7 @@ describeEachWay("http: more connections than are served", () => {
   beforeEach(async () => {
     backend = new ManualBackend();
     const limits = { connectionsMax: 1, refusedConnectionsMax, headersTimeoutMs: 20_000, requestTimeoutMs: 20_000 };
-    server = new HttpServer(backend, { ...manualOptions, ...limits });
+    server = new ManualServer(backend, { ...manualOptions, ...limits });
     port = await server.listen("127.0.0.1", 0);
     served = new RawConnection(port);
     served.socket.write(read);

@@ -1,9 +1,12 @@
 import { expect } from "chai";
 import { afterEach, beforeEach, it } from "mocha";
-import type { HttpOptions } from "../../../../src/server/http/exchange/options.ts";
-import { HttpServer } from "../../../../src/server/http/server.ts";
 import { ask, exchangeRaw, problemOf, RawConnection } from "../../../support/server/client.ts";
-import { ManualBackend, manualOptions } from "../../../support/server/manual-backend.ts";
+import {
+  ManualBackend,
+  type ManualOptions,
+  ManualServer,
+  manualOptions,
+} from "../../../support/server/manual-backend.ts";
 import { MemoryView } from "../../../support/server/memory-view.ts";
 import { describeEachWay } from "../../../support/server/ways.ts";
 
@@ -12,12 +15,12 @@ const lastGet = "GET /key/a?level=stale HTTP/1.1\r\nHost: localhost\r\nConnectio
 
 describeEachWay("http: bytes on the wire", ({ tls }) => {
   let backend: ManualBackend;
-  let server: HttpServer;
+  let server: ManualServer;
   let port: number;
 
-  async function serve(changes: Partial<HttpOptions> = {}): Promise<void> {
+  async function serve(changes: Partial<ManualOptions> = {}): Promise<void> {
     backend = new ManualBackend();
-    server = new HttpServer(backend, { ...manualOptions, ...changes });
+    server = new ManualServer(backend, { ...manualOptions, ...changes });
     port = await server.listen("127.0.0.1", 0);
   }
 
@@ -274,7 +277,7 @@ describeEachWay("http: bytes on the wire", ({ tls }) => {
     connection.reset();
     await cancelled;
     expect(backend.cancelled).to.deep.equal([1]);
-    expect(backend.submitted[0]?.ticket).to.include({ exchange: undefined, answerer: undefined });
+    expect(backend.submitted[0]?.ticket).to.include({ waiter: undefined });
     backend.answer(1, { kind: "readable" });
     expect((await ask(port, "GET", "/livez")).status).to.equal(200);
   });

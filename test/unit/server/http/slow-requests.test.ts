@@ -1,11 +1,9 @@
-import { IncomingMessage, ServerResponse } from "node:http";
+import { IncomingMessage } from "node:http";
 import { Socket } from "node:net";
 import { expect } from "chai";
 import { afterEach, it } from "mocha";
 import type { Propose } from "../../../../src/actors/protocol/ingress-raft.ts";
-import { Exchange } from "../../../../src/server/http/exchange/exchange.ts";
 import { SlowRequests } from "../../../../src/server/http/exchange/slow-requests.ts";
-import { Meter } from "../../../../src/server/status/meter.ts";
 import { fakeClocks } from "../../../support/fake-clock.ts";
 import { ask, RawConnection } from "../../../support/server/client.ts";
 import { FakeNode } from "../../../support/server/fake-node.ts";
@@ -94,7 +92,13 @@ describeEachWay("http: very many slow requests", () => {
       const request = new IncomingMessage(new Socket());
       request.method = "GET";
       request.url = `/key/${"a".repeat(300)}`;
-      const exchange = new Exchange(request, new ServerResponse(request), nowMs - 20, { meter: new Meter(), slow });
+      const exchange = {
+        request,
+        startedAtMs: nowMs - 20,
+        receivedAtMs: undefined,
+        ticket: undefined,
+        milestones: null,
+      };
       slow.onAnswered(exchange, 200, nowMs);
     }
   }

@@ -2,13 +2,12 @@ import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { afterRevision, successorOf } from "../../../../src/kv/rows/keys.ts";
 import { rangeOfPrefix } from "../../../../src/kv/transaction.ts";
-import { encodeProgress } from "../../../../src/server/http/watch/event.ts";
-import type { WatchAsk } from "../../../../src/server/http/watch/query.ts";
+import { EventStream, encodeProgress } from "../../../../src/server/http/watch/event.ts";
 import { Backlogs } from "../../../../src/server/service/watch/backlogs.ts";
 import { PastRoom } from "../../../../src/server/service/watch/catch-up-budget.ts";
 import { WatchFeed } from "../../../../src/server/service/watch/feed.ts";
 import { WatchHistory } from "../../../../src/server/service/watch/history.ts";
-import { Watcher } from "../../../../src/server/service/watch/watcher.ts";
+import { type WatchAsk, Watcher } from "../../../../src/server/service/watch/watcher.ts";
 import { HistoryDouble, SinkDouble } from "../../../support/server/watch-double.ts";
 import { untilTrue } from "../../../support/until.ts";
 
@@ -47,8 +46,8 @@ describe("watches of a node", () => {
       "key" in range
         ? { key: bytes, range: { from: bytes, to: successorOf(bytes) } }
         : { key: null, range: rangeOfPrefix(bytes) };
-    const ask: WatchAsk = { ...keys, after: null, previous: false, maxAgeMs: Number.POSITIVE_INFINITY };
-    const watcher = new Watcher(ask, after, sink, backlogs, tally);
+    const ask: WatchAsk = { ...keys, after: null, maxAgeMs: Number.POSITIVE_INFINITY };
+    const watcher = new Watcher(ask, after, new EventStream(sink, false), backlogs, tally);
     watchers.push(watcher);
     behind.follow(watcher);
     return sink;

@@ -4,8 +4,10 @@ import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { afterRevision } from "../../../../src/kv/rows/keys.ts";
 import { rangeOfPrefix } from "../../../../src/kv/transaction.ts";
-import { HalfClosed } from "../../../../src/server/http/watch/half-closed.ts";
+import { EventStream } from "../../../../src/server/http/watch/event.ts";
+import { onHalfClose } from "../../../../src/server/http/watch/watches.ts";
 import { Backlogs } from "../../../../src/server/service/watch/backlogs.ts";
+import { HalfClosed } from "../../../../src/server/service/watch/half-closed.ts";
 import { Watcher } from "../../../../src/server/service/watch/watcher.ts";
 import { fakeClocks } from "../../../support/fake-clock.ts";
 import { ask, problemOf, RawConnection } from "../../../support/server/client.ts";
@@ -39,21 +41,21 @@ describe("a watch whose client has closed its half of the connection", () => {
       key: null,
       range: rangeOfPrefix(Buffer.of()),
       after: null,
-      previous: false,
       maxAgeMs: Number.POSITIVE_INFINITY,
     };
-    return new Watcher(ask, afterRevision(1), sink, backlogs, { events: 0, lagged: 0 });
+    return new Watcher(ask, afterRevision(1), new EventStream(sink, false), backlogs, { events: 0, lagged: 0 });
   }
 
   const socketDouble = (readableEnded = false): Socket =>
     Object.assign(new EventEmitter(), { readableEnded }) as Socket;
+  const follow = (watcher: Watcher, socket: Socket): void => onHalfClose(socket, () => halfClosed.add(watcher));
   const writesTo = (watcher: Watcher): number => written.filter((one) => one === watcher).length;
 
   it("is written to until that fails", async () => {
     const [gone, reading, open] = [watch(), watch(), watch()];
     const sockets = [gone, reading, open].map((watcher) => {
       const socket = socketDouble();
-      halfClosed.follow(watcher, socket);
+      follow(watcher, socket);
       return socket;
     });
     for (const socket of sockets.slice(0, 2)) socket.emit("end");
@@ -68,7 +70,7 @@ describe("a watch whose client has closed its half of the connection", () => {
 
   it("is looked at as well when it begins after that", async () => {
     const watcher = watch();
-    halfClosed.follow(watcher, socketDouble(true));
+    follow(watcher, socketDouble(true));
     await untilTrue("it is written to twice", () => writesTo(watcher) >= 2);
     watcher.close();
   });
@@ -78,7 +80,7 @@ describe("a watch whose client has closed its half of the connection", () => {
     sink.stalled = true;
     const [stalled, other] = [watch(sink), watch()];
     stalled.keepAlive(null);
-    for (const watcher of [stalled, other]) halfClosed.follow(watcher, socketDouble(true));
+    for (const watcher of [stalled, other]) follow(watcher, socketDouble(true));
     await untilTrue("the other one is written to", () => writesTo(other) >= 2);
     expect(writesTo(stalled)).to.equal(0);
     sink.drain();
@@ -91,7 +93,7 @@ describe("a watch whose client has closed its half of the connection", () => {
     expect(halfClosed.oldest()).to.equal(undefined);
     const sockets = [third, second, first].map((watcher) => {
       const socket = socketDouble();
-      halfClosed.follow(watcher, socket);
+      follow(watcher, socket);
       return socket;
     });
     for (const socket of sockets.toReversed()) socket.emit("end");
@@ -104,7 +106,7 @@ describe("a watch whose client has closed its half of the connection", () => {
 
   it("is listened for once a connection, however many requests came on it", () => {
     const socket = socketDouble();
-    for (let count = 0; count < 16; count++) halfClosed.follow(watch(), socket);
+    for (let count = 0; count < 16; count++) follow(watch(), socket);
     expect(socket.listenerCount("end")).to.equal(1);
   });
 });

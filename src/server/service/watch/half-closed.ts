@@ -5,7 +5,6 @@
  * write fails; Node.js does not notice the reset before that, because it reads no more.
  */
 
-import type { Socket } from "node:net";
 import { setImmediate, setTimeout } from "node:timers/promises";
 import { Slice } from "../../../base/async/time-slice.ts";
 import type { Watcher } from "../../service/watch/watcher.ts";
@@ -19,7 +18,6 @@ const pauseMsMax = 1_000;
 export class HalfClosed {
   readonly #write: (watcher: Watcher) => void;
   readonly #onFailure: (cause: unknown) => void;
-  readonly #followed = new WeakSet<Socket>();
   /** The longest half-closed first; some may have ended since. */
   readonly #known = new Set<Watcher>();
   /** Those of this turn of the event loop: they are written to together. */
@@ -31,15 +29,6 @@ export class HalfClosed {
     this.#onFailure = onFailure;
   }
 
-  /** Sees to it that the watch ends soon after its client is gone. */
-  follow(watcher: Watcher, socket: Socket): void {
-    // A connection ends with its first watch: one that was pipelined behind it is never answered.
-    if (this.#followed.has(socket)) return;
-    this.#followed.add(socket);
-    if (socket.readableEnded) this.#add(watcher);
-    else socket.once("end", () => this.#add(watcher));
-  }
-
   /** The one whose client closed its half first; undefined if there is none. */
   oldest(): Watcher | undefined {
     for (const watcher of this.#known) {
@@ -49,7 +38,8 @@ export class HalfClosed {
     return undefined;
   }
 
-  #add(watcher: Watcher): void {
+  /** Sees to it that the watch ends soon after its client is gone. */
+  add(watcher: Watcher): void {
     this.#known.add(watcher);
     this.#latest.push(watcher);
     if (this.#latest.length === 1) this.#tellApart().catch(this.#onFailure);

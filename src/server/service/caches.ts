@@ -1,0 +1,239 @@
+/**
+ * @module
+ * Operations on cache groups: reading and invalidating values, and creating, showing and deleting groups.
+ */
+
+import type { IngressRequest } from "../../actors/ingress/request.ts";
+import { isAllowedOrigin } from "../../base/cache/group-rules.ts";
+import { BalsaError } from "../../base/errors/balsa-error.ts";
+import type { PortTls, TlsPort } from "../../base/tls/mode.ts";
+import { rangeOfKey } from "../../kv/permission.ts";
+import type { CacheAnswer, Group, PeerAsk } from "../cache/group.ts";
+import { type GroupSettings, groupObject } from "../cache/group-settings.ts";
+import { CacheGroups, type Entry, type NamedCounts } from "../cache/groups.ts";
+import { HttpCaller } from "../cache/http-call.ts";
+import { keyBytes } from "../cache/key.ts";
+import { originForbidden } from "../cache/origin-source.ts";
+import { Peers, silenceMs } from "../cache/peers.ts";
+import { bad } from "../parse/fields.ts";
+import type { Call } from "./auth/access.ts";
+import type { Dispatcher, WriteOptions } from "./dispatcher.ts";
+import { errorOfResult } from "./errors.ts";
+import { openView } from "./reads.ts";
+import type { ServiceRequest } from "./request.ts";
+
+/** Less than the time after which another node passes over this one. */
+const settingsWaitMsMax = silenceMs / 2;
+
+export interface CacheTarget {
+  readonly group: string;
+  readonly key: string;
+  /** Whether another node sent the request. It is then served here, and not passed on. */
+  readonly isPeer: boolean;
+}
+
+export interface CacheGet extends CacheTarget {
+  /** The log index of the group's settings at the peer that sent the request; otherwise 0. */
+  readonly groupIndex: number;
+}
+
+export interface CacheResponder<Request> {
+  onValue(request: Request, isPeer: boolean, value: CacheAnswer): void;
+  /** Called regularly while a peer waits for a slow source, so that it does not take this node for unreachable. */
+  keepAlive(request: Request): void;
+}
+
+/** A value from memory that waits for the end of the event-loop iteration. */
+interface CacheHit {
+  readonly request: ServiceRequest;
+  readonly responder: CacheResponder<ServiceRequest>;
+  readonly isPeer: boolean;
+  readonly value: CacheAnswer;
+}
+
+export class CacheService {
+  readonly #dispatcher: Dispatcher;
+  readonly #groups: CacheGroups;
+  /** Of origins. */
+  readonly #caller: HttpCaller;
+  readonly #peers: Peers;
+  #hits: CacheHit[] = [];
+
+  constructor(dispatcher: Dispatcher) {
+    const { backend, options } = dispatcher;
+    this.#dispatcher = dispatcher;
+    const members = (): ReturnType<typeof backend.members> => backend.members();
+    const credentialsOf = (port: TlsPort): PortTls => backend.credentialsOf(port);
+    // Half for each, with TLS or without.
+    const connectionsMax = Math.max(1, Math.floor(options.cacheConnectionsMax / 2));
+    this.#caller = new HttpCaller(connectionsMax);
+    const warn = (message: string): void => backend.warn(message, {});
+    this.#peers = new Peers({ ...options, connectionsMax, members, credentialsOf, warn });
+    this.#groups = new CacheGroups({
+      ...options,
+      documents: backend.settings,
+      loadFromProgram: (group, key, timeoutMs) => backend.loadFromProgram(group, key, timeoutMs),
+      view: () => openView(backend.view()),
+      peers: this.#peers,
+      caller: this.#caller,
+    });
+  }
+
+  get counts(): readonly NamedCounts[] {
+    return this.#groups.counts;
+  }
+
+  stop(): void {
+    this.#groups.close();
+    this.#peers.close();
+    this.#caller.close();
+  }
+
+  get<Request extends ServiceRequest>(call: Call<Request>, get: CacheGet, responder: CacheResponder<Request>): void {
+    const { request } = call;
+    const { key, isPeer, groupIndex } = get;
+    if (groupIndex > 0 && !this.#groups.knows(groupIndex))
+      return this.#retryGet(call, get, responder, { kind: "settings", index: groupIndex });
+    const { group, prefix } = this.#open(call, get);
+    const minRevision = request.minRevision();
+    if (minRevision > 0 && prefix !== null && (this.#dispatcher.backend.view()?.revision() ?? 0) < minRevision)
+      return this.#retryGet(call, get, responder, { kind: "read", stale: true, minRevision, redirect: false });
+    const waitMs = request.timeoutMs(Number.POSITIVE_INFINITY);
+    const value = group.read({ key, isPeer, authorization: call.forwardedAuthorization, waitMs });
+    if (!("value" in value)) return this.#awaitLoad(call, get, responder, value);
+    // Responses are batched like those of stale reads: waking the client is the largest cost.
+    if (this.#hits.push({ request, responder, isPeer, value }) === 1) setImmediate(() => this.#sendHits());
+  }
+
+  /** Invalidates a key on all nodes. Only a peer can invalidate a whole group, and only on this node. */
+  invalidate(call: Call, target: CacheTarget & { readonly isWholeGroup: boolean }, onDone: () => void): void {
+    const { group, prefix } = this.#open(call, target);
+    if (target.isPeer && target.isWholeGroup) group.forgetAll();
+    else group.forget(target.key);
+    // What a node reads of its own copy of the store is never old anywhere.
+    if (target.isPeer || prefix !== null) return onDone();
+    const authorization = call.forwardedAuthorization;
+    this.#forgetElsewhere(group, { group: target.group, key: target.key, authorization }).then(
+      (left) => {
+        if (left.length === 0) return onDone();
+        const detail = `${left.join(", ")} may still have the key: it is forgotten there once they answer`;
+        call.request.sendError("TIMEOUT", detail);
+      },
+      (error: unknown) => this.#dispatcher.fail(call.request, error),
+    );
+  }
+
+  /** The settings and counters of every group. */
+  listGroups(call: Call): readonly object[] {
+    call.authorize({ kind: "observe" });
+    return this.#groups.shown;
+  }
+
+  showGroup(call: Call, name: string): object {
+    call.authorize({ kind: "observe" });
+    const shown = this.#groups.show(name);
+    if (shown === undefined) throw noSuchGroup(name);
+    return shown;
+  }
+
+  /** The checks of `putGroup` that need only the name, for a protocol that has not read the settings yet. */
+  precheckPutGroup(call: Call, name: string): void {
+    call.authorize({ kind: "admin" });
+    if (this.#groups.isOfProgram(name)) throw bad(`the values of the group ${name} come from this node's program`);
+  }
+
+  putGroup(
+    call: Call,
+    { name, settings }: { readonly name: string; readonly settings: GroupSettings },
+    options: WriteOptions,
+    onPut: (existed: boolean) => void,
+  ): void {
+    this.precheckPutGroup(call, name);
+    const { source } = settings;
+    if (source.kind === "origin" && !isAllowedOrigin(source.url, this.#dispatcher.options.cacheOrigins))
+      throw originForbidden(source.url);
+    this.#writeGroup(call, name, Buffer.from(JSON.stringify(groupObject(settings))), options, onPut);
+  }
+
+  deleteGroup(call: Call, name: string, options: WriteOptions, onDeleted: () => void): void {
+    call.authorize({ kind: "admin" });
+    if (this.#groups.isOfProgram(name)) throw bad(`the group ${name} ends with this node's program`);
+    this.#writeGroup(call, name, null, options, (existed) => {
+      if (!existed) throw noSuchGroup(name);
+      onDeleted();
+    });
+  }
+
+  /** A null value deletes the group. */
+  #writeGroup(
+    call: Call,
+    name: string,
+    value: Uint8Array | null,
+    options: WriteOptions,
+    onWritten: (existed: boolean) => void,
+  ): void {
+    const operation = { kind: "setting", space: "caches", name: Buffer.from(name), value, expected: "any" } as const;
+    this.#dispatcher.write(call, operation, options, (_, _revision, result) => {
+      if (result.kind === "settingChanged") return onWritten(result.existed);
+      throw new BalsaError(...errorOfResult(result, options.idempotency?.place !== undefined));
+    });
+  }
+
+  /** Repeats the read once this node has the peer's settings, or the requested revision. */
+  #retryGet(call: Call, get: CacheGet, responder: CacheResponder<ServiceRequest>, barrier: IngressRequest): void {
+    const timeoutMs = barrier.kind === "settings" ? settingsWaitMsMax : this.#dispatcher.timeoutMsOf(call);
+    this.#dispatcher.wait(call, barrier, timeoutMs, () => this.get(call, get, responder));
+  }
+
+  #sendHits(): void {
+    const hits = this.#hits;
+    this.#hits = [];
+    for (const { request, responder, isPeer, value } of hits) {
+      try {
+        responder.onValue(request, isPeer, value);
+      } catch (error) {
+        this.#dispatcher.fail(request, error);
+      }
+    }
+  }
+
+  #awaitLoad(call: Call, get: CacheGet, responder: CacheResponder<ServiceRequest>, load: Promise<CacheAnswer>): void {
+    const { request } = call;
+    const timer = get.isPeer ? setInterval(() => responder.keepAlive(request), silenceMs / 4) : undefined;
+    load
+      .finally(() => clearInterval(timer))
+      .then((value) => {
+        // The token may have been revoked meanwhile, and the group may have changed.
+        this.#open(call, get);
+        responder.onValue(request, get.isPeer, value);
+      })
+      .catch((error: unknown) => this.#dispatcher.fail(request, error));
+  }
+
+  /**
+   * Gives the members that may still have the key. A node that has forgotten it may have asked another that had not yet:
+   * so all are told again once each has been told.
+   */
+  async #forgetElsewhere(group: Group, ask: PeerAsk): Promise<readonly string[]> {
+    const first = await this.#peers.forget(ask);
+    group.forget(ask.key);
+    return [...new Set([...first, ...(await this.#peers.forget(ask))])];
+  }
+
+  /** Throws FORBIDDEN for what the request's token may not read, and then NO_SUCH_GROUP. */
+  #open(call: Call, { group, key }: CacheTarget): Entry {
+    const entry = this.#groups.get(group);
+    if (!call.isUnrestricted) {
+      const prefix = entry?.prefix ?? Buffer.from(`_geecache/${group}/`);
+      call.authorize({ kind: "read", range: rangeOfKey(Buffer.concat([prefix, keyBytes(key)])) });
+      call.requireCurrent();
+    }
+    if (entry === undefined) throw noSuchGroup(group);
+    this.#dispatcher.assertOpen();
+    return entry;
+  }
+}
+
+function noSuchGroup(name: string): BalsaError {
+  return new BalsaError("NO_SUCH_GROUP", `no such group: ${name}`);
+}

@@ -1,0 +1,190 @@
+/**
+ * @module
+ * Submits calls to the ingress actor and delivers their outcomes: writes, read barriers, cancellation and shutdown.
+ * It is internal to the service. Protocols never get it.
+ */
+
+import type { IngressRequest, Milestones, Outcome } from "../../actors/ingress/request.ts";
+import { Ticket } from "../../actors/ingress/ticket.ts";
+import { BalsaError } from "../../base/errors/balsa-error.ts";
+import type { Idempotency, Operation } from "../../kv/command.ts";
+import type { Result } from "../../kv/result.ts";
+import type { Call } from "./auth/access.ts";
+import { ownedBy, principalOf } from "./auth/principal.ts";
+import type { Backend } from "./backend.ts";
+import { StateRefusal } from "./errors.ts";
+import { tooStale } from "./freshness.ts";
+import type { ServiceOptions } from "./options.ts";
+import type { ServiceRequest } from "./request.ts";
+
+/** Receives an outcome that is neither an error nor a redirect. May throw a BalsaError, which is sent to the client. */
+type OnOutcome<Request extends ServiceRequest, Argument> = (
+  request: Request,
+  outcome: Outcome,
+  argument: Argument,
+) => void;
+
+/** Receives the result of a write. If it changed nothing, `errorOfResult` has the error. May throw a BalsaError. */
+export type OnApplied<Request> = (request: Request, revision: number, result: Result) => void;
+
+export interface WriteOptions {
+  /** Whether a follower redirects the client to the leader, instead of forwarding the write. */
+  readonly redirect: boolean;
+  /** Undefined if a repeated request is executed again. */
+  readonly idempotency: Idempotency | undefined;
+}
+
+/** A handler with its argument, so that a request needs no closure. */
+interface Waiter<Request extends ServiceRequest = ServiceRequest, Argument = unknown> {
+  readonly call: Call<Request>;
+  readonly argument: Argument;
+  onOutcome(request: Request, outcome: Outcome, argument: Argument): void;
+}
+
+/** Leads an outcome back to its call. */
+export class CallTicket extends Ticket {
+  /** Undefined once the wait is over. The actor may keep the ticket for longer, but must not keep the request's body. */
+  waiter: Waiter | undefined;
+  readonly #dispatcher: Dispatcher;
+
+  constructor(dispatcher: Dispatcher, waiter: Waiter) {
+    super();
+    this.#dispatcher = dispatcher;
+    this.waiter = waiter;
+  }
+
+  override onOutcome(outcome: Outcome, milestones: Milestones | null): void {
+    this.#dispatcher.deliver(this, outcome, milestones);
+  }
+}
+
+export const linearizableRead: IngressRequest = { kind: "read", stale: false, minRevision: 0, redirect: false };
+
+export class Dispatcher {
+  readonly backend: Backend;
+  readonly options: ServiceOptions;
+  #waiting = 0;
+  #stopping = false;
+
+  constructor(backend: Backend, options: ServiceOptions) {
+    this.backend = backend;
+    this.options = options;
+  }
+
+  /** Requests that wait for the node behind. */
+  get waiting(): number {
+    return this.#waiting;
+  }
+
+  get stopping(): boolean {
+    return this.#stopping;
+  }
+
+  stop(): void {
+    this.#stopping = true;
+  }
+
+  /** Throws SHUTTING_DOWN once the node takes nothing new. */
+  assertOpen(): void {
+    if (this.#stopping) throw new BalsaError("SHUTTING_DOWN", "this node is shutting down");
+  }
+
+  /** The call's own timeout, or the node's default. */
+  timeoutMsOf({ request }: Call): number {
+    return request.timeoutMs(this.options.defaultTimeoutMs);
+  }
+
+  /** The caller has authorized the call. `onOutcome` is called at most once, and never before this returns. */
+  submit<Request extends ServiceRequest, Argument>(
+    call: Call<Request>,
+    submission: IngressRequest,
+    timeoutMs: number,
+    onOutcome: OnOutcome<Request, Argument>,
+    argument: Argument,
+  ): void {
+    this.assertOpen();
+    call.requireNode();
+    const { request } = call;
+    const waiter: Waiter<Request, Argument> = { call, onOutcome, argument };
+    request.ticket = new CallTicket(this, waiter);
+    this.#waiting += 1;
+    this.backend.submit(request.ticket, submission, request.startedAtMs + timeoutMs);
+  }
+
+  /** Calls `onReadable` once this node's state is as recent as `barrier` requires. */
+  wait(call: Call, barrier: IngressRequest, timeoutMs: number, onReadable: () => void): void {
+    this.submit(call, barrier, timeoutMs, deliverReadable, onReadable);
+  }
+
+  /** Authorizes and proposes an operation. With a token, the state machine authorizes it again when it is applied. */
+  write<Request extends ServiceRequest>(
+    call: Call<Request>,
+    operation: Operation,
+    { redirect, idempotency }: WriteOptions,
+    onApplied: OnApplied<Request>,
+  ): void {
+    const write = authorizedWrite(call, operation, redirect);
+    const submission = idempotency === undefined ? write : { ...write, idempotency: ownedBy(call.grant, idempotency) };
+    this.submit(call, submission, this.timeoutMsOf(call), deliverApplied, onApplied);
+  }
+
+  /** Like `write`, but the outcome is ignored. */
+  propose(call: Call, operation: Operation): void {
+    const deadlineMs = performance.now() + this.options.defaultTimeoutMs;
+    this.backend.submit(new Ticket(), authorizedWrite(call, operation, false), deadlineMs);
+  }
+
+  /** Does nothing if the request was cancelled. */
+  deliver(ticket: CallTicket, outcome: Outcome, milestones: Milestones | null): void {
+    const waiter = this.#detach(ticket);
+    if (waiter === undefined) return;
+    const { request } = waiter.call;
+    request.milestones = milestones;
+    request.closing ||= this.#stopping;
+    try {
+      if (outcome.kind === "redirect") return request.redirect(outcome.httpAddr);
+      if (outcome.kind === "refused") {
+        if (outcome.code === "TOO_STALE") throw tooStale(this.backend, outcome.detail);
+        return request.sendError(outcome.code, outcome.detail);
+      }
+      if (outcome.kind === "readable") waiter.call.requireNode();
+      waiter.onOutcome(request, outcome, waiter.argument);
+    } catch (error) {
+      this.fail(request, error);
+    }
+  }
+
+  cancel({ ticket }: ServiceRequest): void {
+    if (ticket instanceof CallTicket && this.#detach(ticket) !== undefined) this.backend.cancel(ticket);
+  }
+
+  #detach(ticket: CallTicket): Waiter | undefined {
+    const { waiter } = ticket;
+    if (waiter !== undefined) this.#waiting -= 1;
+    ticket.waiter = undefined;
+    return waiter;
+  }
+
+  /** Sends a BalsaError to the client. Any other error is a failure of this node, and stops it. */
+  fail(request: ServiceRequest, error: unknown): void {
+    if (error instanceof StateRefusal) return request.sendError(error.code, error.message, error.revision);
+    if (error instanceof BalsaError) return request.sendError(error.code, error.message);
+    request.closing = true;
+    request.sendError("INTERNAL", "the node failed; its log says why");
+    this.backend.fail(error);
+  }
+}
+
+function authorizedWrite(call: Call, operation: Operation, redirect: boolean): IngressRequest & { kind: "write" } {
+  call.authorize({ kind: "operation", operation });
+  if (call.grant === undefined) return { kind: "write", operation, redirect };
+  return { kind: "write", operation, redirect, principal: principalOf(call.grant) };
+}
+
+function deliverReadable(_: ServiceRequest, outcome: Outcome, onReadable: () => void): void {
+  if (outcome.kind === "readable") onReadable();
+}
+
+export function deliverApplied<Request>(request: Request, outcome: Outcome, onApplied: OnApplied<Request>): void {
+  if (outcome.kind === "applied") onApplied(request, outcome.revision, outcome.result);
+}

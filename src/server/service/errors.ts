@@ -1,0 +1,104 @@
+/**
+ * @module
+ * The error codes of results that changed nothing, and errors that carry the store's revision.
+ */
+
+import { BalsaError } from "../../base/errors/balsa-error.ts";
+import type { ErrorCode } from "../../base/errors/codes.ts";
+import { machineLimits } from "../../kv/limits.ts";
+import type { Result } from "../../kv/result.ts";
+
+/** A refusal that the state is the reason for: it says, as every answer about data, which revision it is about. */
+export class StateRefusal extends BalsaError {
+  /** Of the store, as it was seen. */
+  readonly revision: number;
+
+  constructor(code: ErrorCode, detail: string, revision: number) {
+    super(code, detail);
+    this.revision = revision;
+  }
+}
+
+/** Plain data, not an Error: failed conditions are frequent, and need no stack trace. */
+export type ResultError = readonly [code: ErrorCode, detail: string];
+
+/** The error for a result that changed nothing; INTERNAL for any other. `isInSession`: the write was in a write session. */
+export function errorOfResult(result: Result, isInSession: boolean): ResultError {
+  switch (result.kind) {
+    case "conditionFailed":
+      return ["PRECONDITION_FAILED", conditionDetail(result.modRevision)];
+    case "leaseNotFound":
+      return ["LEASE_NOT_FOUND", `there is no lease ${result.leaseId}`];
+    case "leaseFull":
+      return ["BAD_REQUEST", `lease ${result.leaseId} holds as many keys, or bytes, as one may`];
+    case "alreadyCompacted":
+      return ["COMPACTED", compactedDetail(result.compactedRevision)];
+    case "wrongRevision":
+      return ["BAD_REQUEST", wrongRevisionDetail(result)];
+    case "keyChangedTwice":
+      return ["BAD_REQUEST", "one way through the transaction changes a key twice"];
+    case "tooLarge":
+      return ["BAD_REQUEST", tooLargeDetail(result)];
+    case "idempotencyMismatch":
+      return ["IDEMPOTENCY_MISMATCH", mismatchDetail(isInSession)];
+    case "sessionsFull":
+      return ["OVERLOADED", "the cluster remembers the outcomes of as many writes as it can"];
+    case "sessionForgotten":
+      return ["SESSION_EXPIRED", sessionForgottenDetail];
+    case "settingRefused":
+      if (result.reason === "full") return ["BAD_REQUEST", settingsFullDetail];
+      return ["INTERNAL", `a setting that is ${result.reason} is not answered as one`];
+    case "tokenRevoked":
+      return ["UNAUTHENTICATED", "the token has been revoked"];
+    case "forbidden":
+      return ["FORBIDDEN", leaseForbiddenDetail];
+    case "put":
+    case "putAll":
+    case "deleted":
+    case "txn":
+    case "compacted":
+    case "leaseGranted":
+    case "leasesKept":
+    case "leaseEnded":
+    case "sessionOpened":
+    case "settingChanged":
+      return ["INTERNAL", `a ${result.kind} is not what was asked for`];
+  }
+}
+
+export function leaseNotFound(leaseId: number, revision: number): StateRefusal {
+  return new StateRefusal("LEASE_NOT_FOUND", `there is no lease ${leaseId}`, revision);
+}
+
+export function compactedDetail(compactedRevision: number): string {
+  return `what was before revision ${compactedRevision} is compacted`;
+}
+
+const leaseForbiddenDetail =
+  "the token lacks write permission for a key that the lease holds, or the lease was created by a token with other write prefixes";
+
+const settingsFullDetail = "the cluster holds as many tokens or cache groups, or bytes of them, as it can";
+
+const sessionForgottenDetail =
+  "the session is not known, or awaits no write of this number: this request was not executed, an earlier one may have been";
+
+function mismatchDetail(isInSession: boolean): string {
+  return isInSession
+    ? "this number of the session was sent with another request"
+    : "this Idempotency-Key was sent with another request";
+}
+
+function conditionDetail(modRevision: number): string {
+  return modRevision === 0 ? "the key does not exist" : `the key stands at revision ${modRevision}`;
+}
+
+function wrongRevisionDetail({ revision }: Extract<Result, { kind: "wrongRevision" }>): string {
+  return `a store can be compacted from revision 1 to where it stands, which is ${revision}`;
+}
+
+function tooLargeDetail({ what }: Extract<Result, { kind: "tooLarge" }>): string {
+  const { deletedKeysMax, deletedBytesMax, resultBytesMax, resultKeysMax } = machineLimits;
+  return what === "deletion"
+    ? `it would delete more than ${deletedKeysMax} keys or ${deletedBytesMax} bytes in one command: delete smaller ranges`
+    : `its answer would be larger than ${resultBytesMax} bytes or ${resultKeysMax} keys: ask for fewer keys, or without their values`;
+}

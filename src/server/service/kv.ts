@@ -1,0 +1,221 @@
+/**
+ * @module
+ * Operations on keys: reads, listings, writes and transactions.
+ */
+
+import type { Outcome } from "../../actors/ingress/request.ts";
+import { Semaphore } from "../../base/async/semaphore.ts";
+import type { Operation } from "../../kv/command.ts";
+import { rangeOfKey } from "../../kv/permission.ts";
+import type { Result } from "../../kv/result.ts";
+import type { KeyItem } from "../../kv/rows/record.ts";
+import type { KeyRead, RangeCursor, RangeQuery } from "../../kv/state-view.ts";
+import type { Transaction } from "../../kv/transaction.ts";
+import type { Call } from "./auth/access.ts";
+import { type Dispatcher, type OnApplied, type WriteOptions } from "./dispatcher.ts";
+import { ageOf } from "./freshness.ts";
+import {
+  barrierFor,
+  giveWay,
+  type Level,
+  type MomentReads,
+  openView,
+  type PageSink,
+  type ReadHeader,
+  readableRevision,
+} from "./reads.ts";
+import type { ServiceRequest } from "./request.ts";
+
+/** Streams at once: each keeps a moment of the state, and with it disk space, for as long as it takes. */
+const streamsMax = 16;
+/** Read and put into words at once: what else came meanwhile waits for that, half a millisecond on a machine that has nothing else to do. */
+const pageStep = { rowsMax: 128, bytesMax: 128 * 1024 };
+const streamStep = { rowsMax: 128, bytesMax: 64 * 1024 };
+
+export interface GetOptions {
+  readonly key: Uint8Array;
+  readonly level: Level;
+  /** Undefined for the current revision. */
+  readonly revision: number | undefined;
+}
+
+/** Receives the options back, so that a protocol needs no closure. `ageMs` is as in `ReadHeader`. */
+export type OnGet<Request, Options> = (request: Request, options: Options, read: KeyRead, ageMs: number) => void;
+
+interface PendingGet<Request extends ServiceRequest = ServiceRequest, Options extends GetOptions = GetOptions> {
+  readonly call: Call<Request>;
+  readonly options: Options;
+  onGet(request: Request, options: Options, read: KeyRead, ageMs: number): void;
+}
+
+export interface RangeOptions extends Omit<RangeQuery, "revision"> {
+  readonly level: Level;
+  /** Undefined for the current revision. */
+  readonly revision: number | undefined;
+}
+
+/** Valid until the callback that received it settles. */
+export interface RangeReader extends ReadHeader {
+  /** Reads until the page is full; gives its last item when more follow. */
+  fill(page: PageSink<KeyItem>): Promise<KeyItem | undefined>;
+  /** Yields at most `itemsMax` items in small batches, which may be empty. */
+  batches(itemsMax: number): AsyncIterable<readonly KeyItem[]>;
+}
+
+/** Called again if the state is replaced while it reads. */
+type OnRange = (reader: RangeReader) => Promise<void>;
+
+export class KvService {
+  readonly #dispatcher: Dispatcher;
+  readonly #reads: MomentReads;
+  readonly #streams = new Semaphore(streamsMax, 0);
+  /** Stale reads of this turn of the event loop. */
+  #stale: PendingGet[] = [];
+
+  constructor(dispatcher: Dispatcher, reads: MomentReads) {
+    this.#dispatcher = dispatcher;
+    this.#reads = reads;
+  }
+
+  get<Request extends ServiceRequest, Options extends GetOptions>(
+    call: Call<Request>,
+    options: Options,
+    onGet: OnGet<Request, Options>,
+  ): void {
+    authorizeGet(call, options);
+    const pending: PendingGet<Request, Options> = { call, options, onGet };
+    if (options.revision !== undefined) return this.#getAt(pending);
+    const dispatcher = this.#dispatcher;
+    dispatcher.assertOpen();
+    const barrier = barrierFor(dispatcher.backend, options.level, call.request.minRevision());
+    if (barrier === undefined) this.#readAtTurnsEnd(pending);
+    else dispatcher.submit<Request, PendingGet>(call, barrier, dispatcher.timeoutMsOf(call), this.#onBarrier, pending);
+  }
+
+  /** Reads one page of a range. */
+  range(call: Call, options: RangeOptions, onRange: OnRange): void {
+    this.#range(call, options, undefined, onRange);
+  }
+
+  /** Like `range`, for a response that lasts as long as its client takes. It is aborted if its token is revoked. */
+  streamRange(call: Call, options: RangeOptions, onRange: OnRange): void {
+    this.#range(call, options, this.#streams, onRange);
+  }
+
+  /** Executes any operation through the log: puts, deletions, transactions, lease grants and revocations, compaction. */
+  write<Request extends ServiceRequest>(
+    call: Call<Request>,
+    operation: Operation,
+    options: WriteOptions,
+    onApplied: OnApplied<Request>,
+  ): void {
+    this.#dispatcher.write(call, operation, options, onApplied);
+  }
+
+  /** Executes a transaction for which `isReadOnly` holds, without a log entry. */
+  readTxn(
+    call: Call,
+    transaction: Transaction,
+    level: Level,
+    onTxn: (header: ReadHeader, result: Result) => void,
+  ): void {
+    const asked = { kind: "operation", operation: { kind: "txn", transaction } } as const;
+    this.#reads.submit(call, { level, asked }, async (moment, ageMs) => {
+      onTxn({ revision: moment.revision, ageMs }, await moment.transact(transaction));
+    });
+  }
+
+  readonly #onBarrier = (_: ServiceRequest, outcome: Outcome, pending: PendingGet): void => {
+    if (outcome.kind === "readable") this.#read(pending);
+  };
+
+  /**
+   * The answers of a turn leave together. To wake a client costs this thread a sixth of the whole request, and a client
+   * that is answered one by one sleeps again before the next answer.
+   */
+  #readAtTurnsEnd(pending: PendingGet): void {
+    if (this.#stale.push(pending) === 1) setImmediate(() => this.#readStale());
+  }
+
+  #readStale(): void {
+    const reads = this.#stale;
+    this.#stale = [];
+    for (const pending of reads) {
+      try {
+        this.#read(pending);
+      } catch (error) {
+        this.#dispatcher.fail(pending.call.request, error);
+      }
+    }
+  }
+
+  #read(pending: PendingGet): void {
+    const { call, options } = pending;
+    authorizeGet(call, options);
+    const { backend } = this.#dispatcher;
+    const view = openView(backend.view());
+    const ageMs = options.level.stale ? ageOf(backend, options.level.maxAgeMs) : -1;
+    pending.onGet(call.request, options, view.read(options.key), ageMs);
+  }
+
+  /** As of a revision: what the key was then has to be looked for. */
+  #getAt(pending: PendingGet): void {
+    const { call, options } = pending;
+    const { request } = call;
+    const asked = { kind: "read", range: rangeOfKey(options.key) } as const;
+    this.#reads.submit(call, { level: options.level, revision: options.revision, asked }, async (moment, ageMs) => {
+      const revision = readableRevision(moment, options.revision);
+      const record = await moment.getAt(options.key, revision, () => request.isOpen);
+      if (request.isOpen) pending.onGet(request, options, { revision, record }, ageMs);
+    });
+  }
+
+  #range(call: Call, options: RangeOptions, streams: Semaphore | undefined, onRange: OnRange): void {
+    const { range, order, values, level } = options;
+    const read = { level, revision: options.revision, asked: { kind: "read", range } as const, streams };
+    this.#reads.submit(call, read, async (moment, ageMs) => {
+      const revision = readableRevision(moment, options.revision);
+      const cursor = moment.range({ range, order, values, revision });
+      try {
+        await onRange({
+          revision,
+          ageMs,
+          fill: (page) => this.#fill(call, cursor, page),
+          batches: (itemsMax) => this.#batches(cursor, itemsMax),
+        });
+      } finally {
+        await cursor.close();
+      }
+    });
+  }
+
+  async #fill({ request }: Call, cursor: RangeCursor, page: PageSink<KeyItem>): Promise<KeyItem | undefined> {
+    let last: KeyItem | undefined;
+    while (request.isOpen) {
+      const { items, done } = await cursor.next(page.isFull ? { ...pageStep, rowsMax: 1 } : pageStep);
+      for (const item of items) {
+        if (page.isFull) return last;
+        page.add(item);
+        last = item;
+      }
+      if (done) return undefined;
+      await giveWay(this.#dispatcher);
+    }
+    return undefined;
+  }
+
+  async *#batches(cursor: RangeCursor, itemsMax: number): AsyncGenerator<readonly KeyItem[]> {
+    for (let left = itemsMax; left > 0; await giveWay(this.#dispatcher)) {
+      const { items, done } = await cursor.next({ ...streamStep, rowsMax: Math.min(streamStep.rowsMax, left) });
+      left -= items.length;
+      yield items;
+      if (done) return;
+    }
+  }
+}
+
+function authorizeGet(call: Call, { key, level }: GetOptions): void {
+  if (call.isUnrestricted) return;
+  call.authorize({ kind: "read", range: rangeOfKey(key) });
+  if (level.stale) call.requireCurrent();
+}

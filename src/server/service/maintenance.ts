@@ -1,0 +1,93 @@
+/**
+ * @module
+ * Operations on this node alone: probes, status, metrics and backups.
+ */
+
+import type { ReadinessCheck } from "../../actors/ingress/request.ts";
+import type { WatchedActor } from "../../actors/runtime/watchdog.ts";
+import { Semaphore } from "../../base/async/semaphore.ts";
+import type { StateMoment } from "../../kv/state-view.ts";
+import { backupPieces } from "../../storage/backup/pieces.ts";
+import type { Access, Call } from "./auth/access.ts";
+import type { Dispatcher } from "./dispatcher.ts";
+import { giveWay, type Level, type MomentReads, type ReadHeader } from "./reads.ts";
+
+/** At once: each keeps a moment of the state, and with it disk space, for as long as it takes. */
+const backupsMax = 4;
+
+export interface BackupOptions {
+  readonly level: Level;
+  readonly withTokens: boolean;
+}
+
+/** Valid until the callback that received it settles. */
+export interface BackupReader extends ReadHeader {
+  /** The bytes of the backup file. Throws MomentClosedError if the state is replaced meanwhile. */
+  readonly pieces: AsyncIterable<Buffer>;
+}
+
+export class MaintenanceService {
+  readonly #dispatcher: Dispatcher;
+  readonly #reads: MomentReads;
+  readonly #access: Access;
+  readonly #backups = new Semaphore(backupsMax, 0);
+
+  constructor(dispatcher: Dispatcher, reads: MomentReads, access: Access) {
+    this.#dispatcher = dispatcher;
+    this.#reads = reads;
+    this.#access = access;
+  }
+
+  /** The readiness probe, which needs no credentials. The node is ready if every check is ok. */
+  readiness(): readonly ReadinessCheck[] {
+    const { backend, stopping, options } = this.#dispatcher;
+    const running = { name: "running", ok: !stopping, detail: stopping ? "shutting down" : "serving" };
+    const checks = [running, ...backend.readiness()];
+    if (checks.every(({ ok }) => ok) && !options.hasProgram) this.#access.requireTokens();
+    return checks;
+  }
+
+  /** The liveness probe, which needs no credentials. The node is live if no actor hangs. */
+  hungActors(): readonly WatchedActor[] {
+    return this.#dispatcher.backend.hungActors();
+  }
+
+  status(call: Call, onStatus: (status: object) => void): void {
+    this.#observe(call, () => onStatus(this.#dispatcher.backend.status()));
+  }
+
+  metrics(call: Call, onMetrics: (contentType: string, text: string) => void): void {
+    const { backend } = this.#dispatcher;
+    this.#observe(call, () => {
+      backend.metrics().then(
+        ({ contentType, text }) => onMetrics(contentType, text),
+        (error: unknown) => {
+          call.request.sendError("INTERNAL", "the metrics could not be gathered");
+          backend.fail(error);
+        },
+      );
+    });
+  }
+
+  /** All keys and leases at one revision, while writes continue. */
+  backup(call: Call, { level, withTokens }: BackupOptions, onBackup: (reader: BackupReader) => Promise<void>): void {
+    this.#reads.submit(call, { level, asked: { kind: "admin" }, streams: this.#backups }, (moment, ageMs) =>
+      onBackup({ revision: moment.revision, ageMs, pieces: this.#pieces(moment, withTokens) }),
+    );
+  }
+
+  async *#pieces(moment: StateMoment, withTokens: boolean): AsyncGenerator<Buffer> {
+    for await (const piece of backupPieces(moment, { clusterId: this.#dispatcher.options.clusterId, withTokens })) {
+      yield piece;
+      await giveWay(this.#dispatcher);
+    }
+  }
+
+  /** Waits until the node has read its term and revision. */
+  #observe(call: Call, respond: () => void): void {
+    call.authorize({ kind: "observe" });
+    const timeoutMs = this.#dispatcher.timeoutMsOf(call);
+    if (this.#dispatcher.backend.isStarted()) respond();
+    else this.#dispatcher.wait(call, { kind: "started" }, timeoutMs, respond);
+  }
+}

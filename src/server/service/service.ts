@@ -1,0 +1,103 @@
+/**
+ * @module
+ * The one service under all protocols. A protocol parses a request, authenticates it, calls an operation, and encodes the
+ * result. Each operation takes a `Call` and checks the permissions that it needs.
+ *
+ * An operation may throw: the protocol passes the error to `fail`. After it returns, either its callback runs, or the
+ * request gets `sendError` or `redirect`.
+ */
+
+import { Access } from "./auth/access.ts";
+import type { Backend } from "./backend.ts";
+import { CacheService } from "./caches.ts";
+import { Dispatcher, linearizableRead } from "./dispatcher.ts";
+import { KvService } from "./kv.ts";
+import { LeaseService } from "./leases.ts";
+import { MaintenanceService } from "./maintenance.ts";
+import { MemberService } from "./members.ts";
+import type { ServiceOptions } from "./options.ts";
+import { MomentReads } from "./reads.ts";
+import type { ServiceRequest } from "./request.ts";
+import { TokenService } from "./tokens.ts";
+import { WatchHub } from "./watch/hub.ts";
+
+/**
+ * @example
+ * const call = service.auth.authenticate(request);
+ * if (call === undefined) service.auth.authenticateLater(request, handle);
+ * else handle(call);
+ *
+ * function handle(call: Call<MyRequest>): void {
+ *   service.kv.get(call, { key, level, revision: undefined }, encodeRecord);
+ * }
+ */
+export class Service {
+  readonly auth: Pick<Access, "authenticate" | "authenticateLater">;
+  readonly kv: KvService;
+  readonly leases: LeaseService;
+  readonly watches: WatchHub;
+  readonly members: MemberService;
+  readonly tokens: TokenService;
+  readonly caches: CacheService;
+  readonly maintenance: MaintenanceService;
+  /** The node's log. */
+  readonly log: Pick<Backend, "warn" | "audit">;
+  readonly #dispatcher: Dispatcher;
+  readonly #access: Access;
+
+  constructor(backend: Backend, options: ServiceOptions) {
+    const dispatcher = new Dispatcher(backend, options);
+    const reads = new MomentReads(dispatcher);
+    this.#dispatcher = dispatcher;
+    this.#access = new Access(backend, options, (call, onCaughtUp) =>
+      dispatcher.wait(call, linearizableRead, dispatcher.timeoutMsOf(call), onCaughtUp),
+    );
+    this.auth = this.#access;
+    this.kv = new KvService(dispatcher, reads);
+    this.leases = new LeaseService(dispatcher, reads);
+    this.watches = new WatchHub(dispatcher);
+    this.members = new MemberService(dispatcher);
+    this.tokens = new TokenService(dispatcher);
+    this.caches = new CacheService(dispatcher);
+    this.maintenance = new MaintenanceService(dispatcher, reads, this.#access);
+    this.log = backend;
+  }
+
+  /** Null while this node bootstraps a cluster that it may still give up for an older one. */
+  get clusterId(): string | null {
+    const { backend, options } = this.#dispatcher;
+    return backend.isFounding() ? null : options.clusterId;
+  }
+
+  get stopping(): boolean {
+    return this.#dispatcher.stopping;
+  }
+
+  /** Throws SHUTTING_DOWN after `stop`. */
+  assertOpen(): void {
+    this.#dispatcher.assertOpen();
+  }
+
+  /** The client is gone. A write that was already proposed may still be applied. */
+  cancel(request: ServiceRequest): void {
+    this.#dispatcher.cancel(request);
+  }
+
+  /** Sends a BalsaError to the client. Any other error is a failure of this node, and stops it. */
+  fail(request: ServiceRequest, error: unknown): void {
+    this.#dispatcher.fail(request, error);
+  }
+
+  /** The state may have moved on: whoever watches it is to see. Costs nothing when it has not. */
+  wake(): void {
+    this.#access.closeRevokedStreams();
+    this.watches.wake();
+  }
+
+  /** Rejects new calls and ends all watches. Pending calls still get their outcomes. */
+  stop(): void {
+    this.#dispatcher.stop();
+    this.watches.stop();
+    this.caches.stop();
+  }
+}

@@ -1,0 +1,85 @@
+/**
+ * @module
+ * Creating, listing and revoking tokens. A secret is returned once, to the creator, and is not stored.
+ */
+
+import { createHash } from "node:crypto";
+import { decode, encode } from "../../base/cbor/codec.ts";
+import { BalsaError } from "../../base/errors/balsa-error.ts";
+import type { Operation } from "../../kv/command.ts";
+import type { SettingChange } from "../../kv/setting.ts";
+import { decodeToken, type Token, tokenToWire } from "../../kv/token.ts";
+import type { Call } from "./auth/access.ts";
+import { makeSecret } from "./auth/secret.ts";
+import type { Dispatcher, WriteOptions } from "./dispatcher.ts";
+import { errorOfResult } from "./errors.ts";
+
+/** So long a token that is over is still listed: somebody may wonder why it is refused. */
+const keptMs = 24 * 60 * 60 * 1000;
+/** With each new token. */
+const droppedMax = 16;
+const plainWrite: WriteOptions = { redirect: false, idempotency: undefined };
+
+/** A token without the hash of its secret. */
+export interface TokenInfo extends Omit<Token, "hash"> {
+  readonly name: string;
+}
+
+export class TokenService {
+  readonly #dispatcher: Dispatcher;
+
+  constructor(dispatcher: Dispatcher) {
+    this.#dispatcher = dispatcher;
+  }
+
+  create(call: Call, { name, endsAtMs, rights }: TokenInfo, onCreated: (secret: string) => void): void {
+    call.authorize({ kind: "admin" });
+    this.#dropOld(call, name);
+    const secret = makeSecret();
+    const value = encode(tokenToWire({ hash: createHash("sha256").update(secret).digest(), endsAtMs, rights }));
+    this.#dispatcher.write(call, tokenOperation(name, value, "absent"), plainWrite, (_, _revision, result) => {
+      if (result.kind === "settingRefused" && result.reason === "present")
+        throw new BalsaError("TOKEN_EXISTS", `there is a token ${JSON.stringify(name)}`);
+      if (result.kind !== "settingChanged") throw new BalsaError(...errorOfResult(result, false));
+      onCreated(secret);
+    });
+  }
+
+  /** As they are known at this node: no older than its state. */
+  list(call: Call): readonly TokenInfo[] {
+    call.authorize({ kind: "admin" });
+    call.requireCurrent();
+    const tokens = [...this.#dispatcher.backend.settings.list("tokens")].flatMap(([name, { value }]) => {
+      const token = decodeToken(value, { decode });
+      return token === undefined ? [] : [{ name, endsAtMs: token.endsAtMs, rights: token.rights }];
+    });
+    return tokens.sort((one, other) => (one.name < other.name ? -1 : 1));
+  }
+
+  revoke(call: Call, name: string, onRevoked: () => void): void {
+    this.#dispatcher.write(call, tokenOperation(name, null, "present"), plainWrite, (_, _revision, result) => {
+      if (result.kind === "settingRefused" && result.reason === "absent") throw unknownToken(name);
+      if (result.kind !== "settingChanged") throw new BalsaError(...errorOfResult(result, false));
+      onRevoked();
+    });
+  }
+
+  /** Tokens that are over make room for new ones: a few at a time, and at once the one whose name is wanted. */
+  #dropOld(call: Call, wanted: string): void {
+    let dropped = 0;
+    for (const [name, { value, index }] of this.#dispatcher.backend.settings.list("tokens")) {
+      const endsAtMs = decodeToken(value, { decode })?.endsAtMs ?? 0;
+      const shownUntilMs = endsAtMs + (name === wanted ? 0 : keptMs);
+      if (endsAtMs === 0 || shownUntilMs > Date.now() || (name !== wanted && ++dropped > droppedMax)) continue;
+      this.#dispatcher.propose(call, tokenOperation(name, null, index));
+    }
+  }
+}
+
+function tokenOperation(name: string, value: Uint8Array | null, expected: SettingChange["expected"]): Operation {
+  return { kind: "setting", space: "tokens", name: Buffer.from(name), value, expected };
+}
+
+export function unknownToken(name: string): BalsaError {
+  return new BalsaError("TOKEN_NOT_FOUND", `there is no token ${JSON.stringify(name.slice(0, 128))}`);
+}

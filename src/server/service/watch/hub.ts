@@ -1,0 +1,182 @@
+/**
+ * @module
+ * All watches of this node: how a watch starts, is kept alive, and ends.
+ */
+
+import { Slice } from "../../../base/async/time-slice.ts";
+import { BalsaError } from "../../../base/errors/balsa-error.ts";
+import { afterRevision } from "../../../kv/rows/keys.ts";
+import type { Call } from "../auth/access.ts";
+import type { Dispatcher } from "../dispatcher.ts";
+import { StateRefusal } from "../errors.ts";
+import { ageOf, isOlder } from "../freshness.ts";
+import { openView } from "../reads.ts";
+import { Backlogs } from "./backlogs.ts";
+import { PastRoom } from "./catch-up-budget.ts";
+import { WatchFeed } from "./feed.ts";
+import { HalfClosed } from "./half-closed.ts";
+import { WatchHistory } from "./history.ts";
+import type { WatchSink } from "./sink.ts";
+import { isBelow } from "./step.ts";
+import { type WatchAsk, Watcher, type WatchTally } from "./watcher.ts";
+
+/** A watch that was given nothing for so long is given a sign of life; looked at once a second. */
+const quietMsMax = 10_000;
+const lookMs = 1_000;
+
+/** What `/metrics` says of watches. */
+export interface WatchCounts {
+  readonly watchers: number;
+  readonly events: number;
+  readonly lagged: number;
+  readonly backlogBytes: number;
+}
+
+/** How a protocol reports what happens to the client of a watch. */
+export interface WatchHandle {
+  /** The client is gone, or the stream has closed. Must be called once for every watch. */
+  readonly onClosed: () => void;
+  /** The client has closed its half of the connection. It may be gone, or may still read. */
+  readonly onHalfClosed: () => void;
+}
+
+/** Called when the watch is accepted, with the store's revision. It calls `start` before it returns, or not at all. */
+export type OnWatch = (revision: number, start: (sink: WatchSink) => WatchHandle) => void;
+
+export class WatchHub {
+  readonly #dispatcher: Dispatcher;
+  readonly #backlogs: Backlogs;
+  readonly #feed: WatchFeed;
+  readonly #history: WatchHistory;
+  readonly #halfClosed: HalfClosed;
+  readonly #watchers = new Set<Watcher>();
+  readonly #tally: WatchTally = { events: 0, lagged: 0 };
+  #ticker: NodeJS.Timeout | undefined;
+
+  constructor(dispatcher: Dispatcher) {
+    const { backend, options } = dispatcher;
+    this.#dispatcher = dispatcher;
+    const { watchBytesMax, watchesBytesMax } = options;
+    this.#backlogs = new Backlogs({ bytesMax: watchBytesMax, totalBytesMax: watchesBytesMax });
+    this.#feed = new WatchFeed(backend, (watcher) => this.#history.follow(watcher));
+    // The other half is for what is new.
+    this.#history = new WatchHistory(backend, this.#feed, new PastRoom(watchesBytesMax / 2));
+    this.#halfClosed = new HalfClosed(
+      (watcher) => this.#keepAlive(watcher),
+      (cause) => backend.fail(cause),
+    );
+  }
+
+  get counts(): WatchCounts {
+    return { watchers: this.#watchers.size, ...this.#tally, backlogBytes: this.#backlogs.total };
+  }
+
+  /** Whether anybody wants to hear of every change. */
+  get isWatched(): boolean {
+    return this.#watchers.size > 0;
+  }
+
+  /** The state may have moved on. */
+  wake(): void {
+    this.#feed.wake();
+  }
+
+  /** Ends all of them. Their clients come back, to another node. */
+  stop(): void {
+    clearInterval(this.#ticker);
+    for (const watcher of this.#watchers) this.#end(watcher);
+  }
+
+  #end(watcher: Watcher): void {
+    this.#feed.leave(watcher);
+    watcher.end();
+  }
+
+  /**
+   * From now on means: from what was answered to anybody before, so it is a linearizable read of the revision. A watch
+   * that says where it begins needs no leader.
+   */
+  watch(call: Call, ask: WatchAsk, onWatch: OnWatch): void {
+    const minRevision = call.request.minRevision();
+    const timeoutMs = this.#dispatcher.timeoutMsOf(call);
+    this.#check(call, ask);
+    const barrier = { kind: "read", stale: ask.after !== null, minRevision, redirect: false } as const;
+    this.#dispatcher.wait(call, barrier, timeoutMs, () => this.#accept(call, ask, onWatch));
+  }
+
+  #accept(call: Call, ask: WatchAsk, onWatch: OnWatch): void {
+    const { backend } = this.#dispatcher;
+    this.#dispatcher.assertOpen();
+    this.#check(call, ask);
+    ageOf(backend, ask.maxAgeMs);
+    const moment = openView(backend.view()).moment();
+    const { revision, compactedRevision } = moment;
+    moment.close().catch((error: unknown) => backend.fail(error));
+    const after = ask.after ?? afterRevision(revision);
+    if (isBelow(after, compactedRevision)) {
+      const kept = `changes are kept from revision ${compactedRevision} on; list the keys again, then watch from there`;
+      throw new StateRefusal("COMPACTED", kept, revision);
+    }
+    onWatch(revision, (sink) => this.#start(call, new Watcher(ask, after, sink, this.#backlogs, this.#tally)));
+  }
+
+  /** Checks the permission, then the capacity. */
+  #check(call: Call, { range, after }: WatchAsk): void {
+    call.authorize({ kind: "read", range });
+    if (after !== null) call.requireCurrent();
+    const { watchesMax } = this.#dispatcher.options;
+    if (this.#watchers.size < watchesMax || this.#halfClosed.oldest() !== undefined) return;
+    throw new BalsaError("OVERLOADED", `this node has ${watchesMax} watches, as many as it takes`);
+  }
+
+  /**
+   * When all places are taken, the watch whose client closed its half first makes room: many programs close a connection
+   * like that, and go on without it. One that still reads can resume, as when a node stops.
+   */
+  #makeRoom(): void {
+    if (this.#watchers.size < this.#dispatcher.options.watchesMax) return;
+    const oldest = this.#halfClosed.oldest();
+    if (oldest === undefined) return;
+    this.#watchers.delete(oldest);
+    this.#end(oldest);
+  }
+
+  #start(call: Call, watcher: Watcher): WatchHandle {
+    const onStreamEnd = call.abortOnRevocation();
+    this.#makeRoom();
+    this.#watchers.add(watcher);
+    watcher.begin();
+    this.#ticker ??= setInterval(() => void this.#look(), lookMs).unref();
+    this.#history.follow(watcher);
+    return {
+      onHalfClosed: () => this.#halfClosed.add(watcher),
+      onClosed: () => {
+        onStreamEnd();
+        this.#watchers.delete(watcher);
+        this.#feed.leave(watcher);
+        watcher.close();
+      },
+    };
+  }
+
+  /**
+   * Gives signs of life to those who were given nothing for a while, and whose connection takes what it is given. Ends
+   * those for whom this node's state is too old: their clients go on at another node.
+   */
+  async #look(): Promise<void> {
+    const slice = new Slice();
+    const nowMs = performance.now();
+    for (const watcher of [...this.#watchers]) {
+      const { maxAgeMs } = watcher.ask;
+      if (isOlder(this.#dispatcher.backend, maxAgeMs)) this.#end(watcher);
+      const quietMs = Math.min(quietMsMax, maxAgeMs / 2);
+      if (watcher.ended || nowMs - watcher.wroteAtMs < quietMs || watcher.backlog > 0) continue;
+      this.#keepAlive(watcher);
+      if (slice.isOver) await slice.next();
+    }
+  }
+
+  #keepAlive(watcher: Watcher): void {
+    watcher.keepAlive(this.#feed.has(watcher) ? this.#feed.position : null);
+  }
+}

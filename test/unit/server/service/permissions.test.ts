@@ -1,0 +1,234 @@
+/**
+ * @module
+ * Every operation of the service checks its own permission. No route table is involved here.
+ */
+
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { parseGroup } from "../../../../src/server/cache/group-settings.ts";
+import type { Call } from "../../../../src/server/service/auth/access.ts";
+import type { ServiceRequest } from "../../../../src/server/service/request.ts";
+import type { Service } from "../../../../src/server/service/service.ts";
+import { rightsOf, type TokenRights } from "../../../support/server/tokens.ts";
+import {
+  get,
+  type Invoke,
+  list,
+  pageOf,
+  plain,
+  putOperation,
+  RecordingSink,
+  rangeOptions,
+  stale,
+  TestNode,
+  watch,
+  write,
+} from "./support.ts";
+
+const tokens = {
+  reader: { read: ["a/"] },
+  writer: { write: ["a/"] },
+  other: { read: ["b/"] },
+  observer: { observe: true },
+  admin: { admin: true },
+} as const satisfies Record<string, TokenRights>;
+
+type Subsystem = "kv" | "leases" | "watches" | "members" | "tokens" | "caches" | "maintenance";
+type Methods<Of> = {
+  [Name in keyof Of & string]: Of[Name] extends (...args: never) => unknown ? Name : never;
+}[keyof Of & string];
+type MethodName = { [Name in Subsystem]: `${Name}.${Methods<Service[Name]>}` }[Subsystem];
+/** The probes, which are public, and what only the owner of the service calls. */
+type WithoutCall = "maintenance.readiness" | "maintenance.hungActors" | "watches.wake" | "watches.stop" | "caches.stop";
+type OperationName = Exclude<MethodName, WithoutCall>;
+
+const key = Buffer.from("a/1");
+const cached = { group: "store", key: "1", isPeer: false };
+const groupSettings = Buffer.from('{"source":{"store":{"prefix":"a/"}}}');
+let leaseId = 0;
+
+/** Who may call each operation, besides the admin. An operation that is missing here does not compile. */
+const operations: Record<OperationName, readonly [allowed: readonly (keyof typeof tokens)[], Invoke]> = {
+  "kv.get": [["reader"], get("a/1")],
+  "kv.range": [["reader"], list(rangeOptions("a/"))],
+  "kv.streamRange": [["reader"], ({ kv }, call, send) => kv.streamRange(call, rangeOptions("a/"), async () => send())],
+  "kv.write": [["writer"], write(putOperation("a/2"))],
+  "kv.readTxn": [
+    ["reader"],
+    ({ kv }, call, send) =>
+      kv.readTxn(call, { compares: [], success: [{ kind: "get", key }], failure: [] }, stale, send),
+  ],
+  "leases.keepAlive": [["writer"], ({ leases }, call, send) => leases.keepAlive(call, leaseId, plain, () => send())],
+  "leases.get": [["reader"], ({ leases }, call, send) => leases.get(call, leaseId, stale, send)],
+  "leases.list": [
+    ["reader"],
+    ({ leases }, call, send) => leases.list(call, stale, async (reader) => send(await reader.fill(pageOf(10), 0))),
+  ],
+  "watches.watch": [["reader"], watch("a/", new RecordingSink())],
+  "members.list": [["observer"], ({ members }, call, send) => members.list(call, () => send())],
+  "members.change": [
+    [],
+    ({ members }, call, send) => members.change(call, { kind: "remove", nodeId: "n2" }, () => send()),
+  ],
+  "members.transfer": [[], ({ members }, call, send) => members.transfer(call, "n2", () => send())],
+  "tokens.create": [
+    [],
+    (service, call, send) => service.tokens.create(call, { name: "new", endsAtMs: 0, rights: rightsOf({}) }, send),
+  ],
+  "tokens.list": [[], (service, call, send) => send(service.tokens.list(call))],
+  "tokens.revoke": [[], (service, call, send) => service.tokens.revoke(call, "other", send)],
+  "caches.get": [
+    ["reader"],
+    ({ caches }, call, send) =>
+      caches.get(call, { ...cached, groupIndex: 0 }, { onValue: () => send(), keepAlive: send }),
+  ],
+  "caches.invalidate": [
+    ["reader"],
+    ({ caches }, call, send) => caches.invalidate(call, { ...cached, isWholeGroup: false }, send),
+  ],
+  "caches.listGroups": [["observer"], ({ caches }, call, send) => send(caches.listGroups(call))],
+  "caches.showGroup": [["observer"], ({ caches }, call, send) => send(caches.showGroup(call, "store"))],
+  "caches.precheckPutGroup": [
+    [],
+    ({ caches }, call, send) => {
+      caches.precheckPutGroup(call, "new");
+      send();
+    },
+  ],
+  "caches.putGroup": [
+    [],
+    ({ caches }, call, send) =>
+      caches.putGroup(call, { name: "new", settings: parseGroup(groupSettings) }, plain, send),
+  ],
+  "caches.deleteGroup": [[], ({ caches }, call, send) => caches.deleteGroup(call, "store", plain, send)],
+  "maintenance.status": [["observer"], ({ maintenance }, call, send) => maintenance.status(call, send)],
+  "maintenance.metrics": [["observer"], ({ maintenance }, call, send) => maintenance.metrics(call, send)],
+  "maintenance.backup": [
+    [],
+    ({ maintenance }, call, send) => maintenance.backup(call, { level: stale, withTokens: false }, async () => send()),
+  ],
+};
+
+describe("service: permissions", () => {
+  let node: TestNode;
+
+  beforeEach(() => {
+    node = new TestNode({ tokens: "required" });
+    for (const [name, rights] of Object.entries(tokens)) node.addToken(name, rights);
+    node.apply({ kind: "setting", space: "caches", name: Buffer.from("store"), value: groupSettings, expected: "any" });
+    const { result } = node.apply({ kind: "leaseGrant", ttlMs: 60_000 });
+    leaseId = result.kind === "leaseGranted" ? result.leaseId : 0;
+    node.apply(putOperation("a/1", "v", leaseId));
+  });
+
+  afterEach(() => {
+    node.service.stop();
+    expect(node.failures).to.deep.equal([]);
+  });
+
+  async function codeOf(invoke: Invoke, token?: string): Promise<string> {
+    const reply = await node.run(invoke, token === undefined ? {} : { token });
+    return "error" in reply ? reply.error : "ok";
+  }
+
+  for (const [name, [allowed, invoke]] of Object.entries(operations)) {
+    it(`${name} is allowed for ${[...allowed, "admin"].join(" and ")} only`, async () => {
+      expect([await codeOf(invoke), await codeOf(invoke, "unknown")]).to.deep.equal([
+        "UNAUTHENTICATED",
+        "UNAUTHENTICATED",
+      ]);
+      for (const token of Object.keys(tokens)) {
+        const isAllowed = token === "admin" || allowed.some((each) => each === token);
+        expect(await codeOf(invoke, token), token).to.equal(isAllowed ? "ok" : "FORBIDDEN");
+      }
+    });
+
+    it(`${name} ${allowed.includes("observer") ? "accepts" : "rejects"} a node's certificate without a recent leader`, async () => {
+      node.certificate = "n2";
+      node.ageMs = 5_000;
+      expect(await codeOf(invoke)).to.equal(allowed.includes("observer") ? "ok" : "NO_LEADER");
+      node.ageMs = 0;
+      expect(await codeOf(invoke)).to.equal("ok");
+      node.revoked = ["n2"];
+      expect(await codeOf(invoke)).to.equal("UNAUTHENTICATED");
+    });
+  }
+
+  it("submits nothing for a forbidden write", async () => {
+    expect(await codeOf(write(putOperation("b/1")), "writer")).to.equal("FORBIDDEN");
+    expect(node.submitted).to.deep.equal([]);
+  });
+
+  it("sends the principal with a write, so that a revocation before it is applied rejects it", async () => {
+    node.isPaused = true;
+    const request = node.start(write(putOperation("a/2")), { token: "writer" });
+    node.revokeToken("writer");
+    node.resume();
+    expect(await request.reply).to.deep.equal({ value: { kind: "tokenRevoked" } });
+  });
+
+  for (const [name, token] of [
+    ["kv.get", "reader"],
+    ["kv.range", "reader"],
+    ["watches.watch", "reader"],
+    ["members.change", "admin"],
+  ] as const) {
+    it(`${name} checks the token again after its read barrier`, async () => {
+      node.isPaused = true;
+      const request = node.start(operations[name][1], { token });
+      node.revokeToken(token);
+      node.resume();
+      expect(await request.reply).to.deep.equal({ error: "UNAUTHENTICATED" });
+    });
+  }
+
+  it("accepts a token that this node learns of while it catches up", async () => {
+    node.isPaused = true;
+    const request = node.start(get("a/1"), { token: "late" });
+    node.addToken("late", { read: ["a/"] });
+    node.resume();
+    expect([await request.reply, request.sender]).to.deep.equal([{ value: ["v", -1] }, "token late"]);
+  });
+
+  it("aborts the watches and streams of a revoked token, and no others", async () => {
+    const aborted: boolean[] = [];
+    const watches = ["reader", "admin"].map((token) => node.start(watch("a/", new RecordingSink()), { token }));
+    await Promise.all(watches.map(({ reply }) => reply));
+    const stream: Invoke = ({ kv }, call, send) =>
+      kv.streamRange(call, rangeOptions("a/"), async () => {
+        node.revokeToken("reader");
+        aborted.push(call.request.isAborted);
+        send();
+      });
+    await node.run(stream, { token: "reader" });
+    expect([...aborted, ...watches.map(({ isAborted }) => isAborted)]).to.deep.equal([true, true, false]);
+  });
+});
+
+// The compiler checks these: if a claim stops holding, its value no longer has the declared type.
+describe("service: types", () => {
+  type Extends<From, To> = [From] extends [To] ? true : false;
+  type FirstParameter<Name> = Name extends `${infer Part extends Subsystem}.${infer Method}`
+    ? Service[Part][Method & keyof Service[Part]] extends (first: infer First, ...rest: never) => unknown
+      ? First
+      : never
+    : never;
+
+  it("require a Call for every operation", () => {
+    const takesCall: Extends<FirstParameter<OperationName>, Call> = true;
+    const hasParameters: Extends<FirstParameter<OperationName>, never> = false;
+    expect([takesCall, hasParameters]).to.deep.equal([true, false]);
+  });
+
+  it("allow no Call to be made of a request, or of the public fields of another Call", () => {
+    const fromRequest: Extends<ServiceRequest, Call> = false;
+    const fromFields: Extends<Pick<Call, keyof Call>, Call> = false;
+    expect([fromRequest, fromFields]).to.deep.equal([false, false]);
+  });
+
+  it("export no constructor of Call", async () => {
+    const access = await import("../../../../src/server/service/auth/access.ts");
+    const isExported: Extends<"Call", keyof typeof access> = false;
+    expect("Call" in access).to.equal(isExported);
+  });
+});
