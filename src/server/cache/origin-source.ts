@@ -9,7 +9,7 @@ import { isAllowedOrigin } from "../../base/cache/group-rules.ts";
 import { freshnessOf } from "../../base/cache/http-freshness.ts";
 import type { Loaded } from "../../base/cache/read-through.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
-import { contentCodings } from "../http/exchange/content-coding.ts";
+import { contentCodings } from "../parse/content-coding.ts";
 import { shown } from "../parse/fields.ts";
 import { CallError, type CallFailure, type HttpAnswer, type HttpCaller } from "./http-call.ts";
 import { escapedKey, hasDotSegment } from "./key.ts";

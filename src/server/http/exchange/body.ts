@@ -6,7 +6,7 @@
 import type { ByteBudget } from "../../../base/async/byte-budget.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import type { ErrorCode } from "../../../base/errors/codes.ts";
-import { contentCodings } from "./content-coding.ts";
+import { contentCodings } from "../../parse/content-coding.ts";
 import { type HttpRequest, isStreamed } from "./message.ts";
 
 /** The one transfer coding that Node.js takes off. */

@@ -7,7 +7,7 @@
 
 import { setImmediate, setTimeout } from "node:timers/promises";
 import { Slice } from "../../../base/async/time-slice.ts";
-import type { Watcher } from "../../service/watch/watcher.ts";
+import type { Watcher } from "./watcher.ts";
 
 /** The pause after the first write: the reset may be here by then. Each pause is longer than the one before. */
 const pauseMsMin = 1;
