@@ -264,5 +264,5 @@ export class Exchange implements ServiceRequest {
 
 /** A character a byte, so that written as Latin-1 it is the same bytes again. */
 function latin1Of(bytes: Uint8Array): string {
-  return Buffer.prototype.latin1Slice.call(bytes, 0, bytes.length);
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("latin1");
 }
