@@ -10,9 +10,9 @@ import type { Generation } from "../../../src/actors/store/input.ts";
 import { emptyMeta, type StateMeta } from "../../../src/kv/rows/meta.ts";
 import { levelMax } from "../../../src/storage/format/level.ts";
 import { RowStateView } from "../../../src/storage/state/level-state-view.ts";
-import { MemoryStateStorage } from "../../../src/storage/state/memory-state-storage.ts";
 import { SteppedRaft, snapshotAt } from "../../support/actors/stepped-raft.ts";
 import { CoreCluster } from "../../support/core-cluster.ts";
+import { MemoryStateStorage } from "../../support/memory-state-storage.ts";
 import {
   accepted,
   answersOf,

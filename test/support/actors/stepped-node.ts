@@ -25,8 +25,8 @@ import { encodeValue } from "../../../src/kv/rows/record.ts";
 import { type Configuration, emptyConfiguration, type Room } from "../../../src/raft/types.ts";
 import { SegmentLog } from "../../../src/storage/log/segments/segment-log.ts";
 import { RowStateView } from "../../../src/storage/state/level-state-view.ts";
-import { MemoryStateStorage } from "../../../src/storage/state/memory-state-storage.ts";
 import type { MemoryLogFiles } from "../../unit/storage/log/memory-log-files.ts";
+import { MemoryStateStorage } from "../memory-state-storage.ts";
 import { NumberedTicket, numberOf } from "../numbered-tickets.ts";
 import { stepLog, Wiring } from "./wiring.ts";
 

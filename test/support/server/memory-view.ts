@@ -15,8 +15,8 @@ import type { ChangedSetting } from "../../../src/kv/setting.ts";
 import { type KeyRead, MomentClosedError, type StateMoment, type StateView } from "../../../src/kv/state-view.ts";
 import { levelMax } from "../../../src/storage/format/level.ts";
 import { RowStateView } from "../../../src/storage/state/level-state-view.ts";
-import { MemoryStateStorage } from "../../../src/storage/state/memory-state-storage.ts";
 import type { RowMoment } from "../../../src/storage/state/state-storage.ts";
+import { MemoryStateStorage } from "../memory-state-storage.ts";
 
 export interface Applied {
   readonly revision: number;

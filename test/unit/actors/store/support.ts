@@ -20,7 +20,7 @@ import {
 } from "../../../../src/raft/types.ts";
 import { decodeCommand, encodeCommand } from "../../../../src/storage/format/command.ts";
 import { encodeEntries } from "../../../../src/storage/format/entries.ts";
-import { MemoryStateStorage } from "../../../../src/storage/state/memory-state-storage.ts";
+import { MemoryStateStorage } from "../../../support/memory-state-storage.ts";
 
 export const origin = 7;
 export const itemsPerStep = 10;

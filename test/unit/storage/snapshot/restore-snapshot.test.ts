@@ -7,7 +7,7 @@ import { emptyMeta } from "../../../../src/kv/rows/meta.ts";
 import { inlineJobs } from "../../../../src/storage/snapshot/jobs.ts";
 import { restoreSnapshot } from "../../../../src/storage/snapshot/restore-snapshot.ts";
 import { writeSnapshot } from "../../../../src/storage/snapshot/write-snapshot.ts";
-import { MemoryStateStorage } from "../../../../src/storage/state/memory-state-storage.ts";
+import { MemoryStateStorage } from "../../../support/memory-state-storage.ts";
 import { rejection } from "../log/fixtures.ts";
 import { apply, cleansUp, metadataOf, put, temporaryDirectory } from "../state/support.ts";
 

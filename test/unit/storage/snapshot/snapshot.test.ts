@@ -13,8 +13,8 @@ import { inlineJobs } from "../../../../src/storage/snapshot/jobs.ts";
 import { restoreSnapshot } from "../../../../src/storage/snapshot/restore-snapshot.ts";
 import { SnapshotDirectory } from "../../../../src/storage/snapshot/snapshot-directory.ts";
 import { SnapshotStoppedError, writeSnapshot } from "../../../../src/storage/snapshot/write-snapshot.ts";
-import { MemoryStateStorage } from "../../../../src/storage/state/memory-state-storage.ts";
 import { verifyState } from "../../../../src/storage/state/verify/verify.ts";
+import { MemoryStateStorage } from "../../../support/memory-state-storage.ts";
 import { entries } from "../../kv/commands.ts";
 import { apply, cleansUp, configurationEntry, del, metadataOf, put, temporaryDirectory } from "../state/support.ts";
 

@@ -11,8 +11,8 @@ import { inspectSnapshot } from "../../../../src/storage/snapshot/job.ts";
 import { blocksInFlightMax, inlineJobs, type SnapshotJobs } from "../../../../src/storage/snapshot/jobs.ts";
 import { restoreSnapshot } from "../../../../src/storage/snapshot/restore-snapshot.ts";
 import { writeSnapshot } from "../../../../src/storage/snapshot/write-snapshot.ts";
-import { MemoryStateStorage } from "../../../../src/storage/state/memory-state-storage.ts";
 import type { StateSnapshot } from "../../../../src/storage/state/state-storage.ts";
+import { MemoryStateStorage } from "../../../support/memory-state-storage.ts";
 import { rejection } from "../log/fixtures.ts";
 import { cleansUp, metadataOf, temporaryDirectory } from "../state/support.ts";
 

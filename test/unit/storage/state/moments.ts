@@ -16,8 +16,8 @@ import {
   openStateDatabase,
   type StateDatabase,
 } from "../../../../src/storage/state/level-state-storage.ts";
-import { MemoryStateStorage } from "../../../../src/storage/state/memory-state-storage.ts";
 import type { RowCursor, RowMoment, StateStorage } from "../../../../src/storage/state/state-storage.ts";
+import { MemoryStateStorage } from "../../../support/memory-state-storage.ts";
 import { judgeNaively } from "../../kv/commands.ts";
 import { Model, type ModelChange, type ModelRecord, words } from "../../kv/model.ts";
 import { plain } from "../../kv/plain.ts";

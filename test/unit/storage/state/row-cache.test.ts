@@ -5,8 +5,8 @@ import { currentKey, metaKey, sessionKey } from "../../../../src/kv/rows/keys.ts
 import type { RowChange, RowChanges } from "../../../../src/kv/rows/row.ts";
 import { KnownRows, type KnownRowsLimits } from "../../../../src/storage/state/cache/row-cache.ts";
 import { LevelStateStorage } from "../../../../src/storage/state/level-state-storage.ts";
-import { MemoryStateStorage } from "../../../../src/storage/state/memory-state-storage.ts";
 import { collectGarbage } from "../../../support/garbage.ts";
+import { MemoryStateStorage } from "../../../support/memory-state-storage.ts";
 import { bytes, cleansUp, cleanUp, temporaryDirectory } from "./support.ts";
 
 const limits: KnownRowsLimits = {

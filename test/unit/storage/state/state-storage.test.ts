@@ -2,8 +2,8 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { StorageError } from "../../../../src/base/errors/balsa-error.ts";
 import { LevelStateStorage, openStateDatabase } from "../../../../src/storage/state/level-state-storage.ts";
-import { MemoryStateStorage } from "../../../../src/storage/state/memory-state-storage.ts";
 import { type Row, type StateStorage, snapshotStepBytes } from "../../../../src/storage/state/state-storage.ts";
+import { MemoryStateStorage } from "../../../support/memory-state-storage.ts";
 import { bytes, cleansUp, cleanUp, temporaryDirectory } from "./support.ts";
 
 async function openLevel(): Promise<StateStorage> {

@@ -6,7 +6,7 @@ import { currentKey } from "../../../../src/kv/rows/keys.ts";
 import { emptyMeta, type StateMeta } from "../../../../src/kv/rows/meta.ts";
 import { LevelStateStorage } from "../../../../src/storage/state/level-state-storage.ts";
 import { LevelStateView, RowStateView } from "../../../../src/storage/state/level-state-view.ts";
-import { MemoryStateStorage } from "../../../../src/storage/state/memory-state-storage.ts";
+import { MemoryStateStorage } from "../../../support/memory-state-storage.ts";
 import { apply, bytes, cleansUp, cleanUp, del, put, temporaryDirectory } from "./support.ts";
 
 class Cells {

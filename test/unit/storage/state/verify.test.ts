@@ -3,8 +3,8 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { batchKey, compareBytes, metaKey } from "../../../../src/kv/rows/keys.ts";
 import { batchRowsKept, emptyMeta, encodeBatchRow, encodeMeta } from "../../../../src/kv/rows/meta.ts";
-import { MemoryStateStorage } from "../../../../src/storage/state/memory-state-storage.ts";
 import { verifyState } from "../../../../src/storage/state/verify/verify.ts";
+import { MemoryStateStorage } from "../../../support/memory-state-storage.ts";
 
 /** A state that has written so many batches more than it keeps the numbers of, from this number on. */
 class LongState extends MemoryStateStorage {

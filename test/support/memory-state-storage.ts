@@ -3,8 +3,8 @@
  * The state's rows in memory: for tests and simulation.
  */
 
-import { compareBytes, keyName } from "../../kv/rows/keys.ts";
-import type { RowChanges, Scan } from "../../kv/rows/row.ts";
+import { compareBytes, keyName } from "../../src/kv/rows/keys.ts";
+import type { RowChanges, Scan } from "../../src/kv/rows/row.ts";
 import {
   cursorBytes,
   type Row,
@@ -13,7 +13,7 @@ import {
   type StateSnapshot,
   type StateStorage,
   snapshotStepBytes,
-} from "./state-storage.ts";
+} from "../../src/storage/state/state-storage.ts";
 
 export class MemoryStateStorage implements StateStorage {
   readonly #rows = new Map<string, Row>();
