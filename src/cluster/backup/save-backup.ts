@@ -7,7 +7,7 @@ import { randomBytes } from "node:crypto";
 import { type FileHandle, open, rm, stat } from "node:fs/promises";
 import { StorageError } from "../../base/errors/balsa-error.ts";
 import { copyBackup, readBackup, type WholeBackup } from "../../storage/backup/backup-file.ts";
-import { errorCode, privateFileMode, renameDurably } from "../../storage/disk/files.ts";
+import { orStorageError, privateFileMode, renameDurably } from "../../storage/disk/files.ts";
 
 /** What an unfinished file is called beside the name that it is to get. */
 export const unfinishedPattern: RegExp = /\.[0-9a-f]{8}\.unfinished$/;
@@ -54,7 +54,7 @@ async function saveToFile(
   const found = await stat(path).catch(() => undefined);
   if (found?.isFile() === false) throw new StorageError(`cannot write ${path}: it is no file`);
   const temporary = `${path}.${randomBytes(4).toString("hex")}.unfinished`;
-  const file = await writing(path, () => open(temporary, "wx", privateFileMode));
+  const file = await orStorageError(`cannot write ${path}`, () => open(temporary, "wx", privateFileMode));
   try {
     try {
       await fill(path, file, await request(), onBytes);
@@ -78,17 +78,9 @@ async function fill(
 ): Promise<void> {
   let bytes = 0;
   for await (const piece of pieces) {
-    await writing(path, () => file.writeFile(piece));
+    await orStorageError(`cannot write ${path}`, () => file.writeFile(piece));
     bytes += piece.byteLength;
     onBytes(bytes);
   }
-  await writing(path, () => file.sync());
-}
-
-async function writing<Result>(path: string, call: () => Promise<Result>): Promise<Result> {
-  try {
-    return await call();
-  } catch (cause) {
-    throw new StorageError(`cannot write ${path}: ${errorCode(cause)}`, { cause });
-  }
+  await orStorageError(`cannot write ${path}`, () => file.sync());
 }

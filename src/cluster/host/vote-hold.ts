@@ -4,10 +4,9 @@
  * with other settings waits until the old promise has expired, because its core knows only the new one.
  */
 
-import { readFile } from "node:fs/promises";
 import { sleep } from "../../base/async/timer.ts";
 import { StorageError } from "../../base/errors/balsa-error.ts";
-import { errorCode, removeDurably, writeFileDurably } from "../../storage/disk/files.ts";
+import { readTextIfPresent, removeDurably, writeFileDurably } from "../../storage/disk/files.ts";
 
 /**
  * Waits until promises of the old length have expired, then stores the new length. 0: no promises, no file. Throws a
@@ -22,13 +21,8 @@ export async function renewVoteHold(file: string, voteHoldMs: number): Promise<v
 }
 
 async function readVoteHold(file: string): Promise<number> {
-  let text: string;
-  try {
-    text = await readFile(file, "utf8");
-  } catch (cause) {
-    if (errorCode(cause) === "ENOENT") return 0;
-    throw new StorageError(`cannot read ${file}: ${errorCode(cause)}`, { cause });
-  }
+  const text = await readTextIfPresent(file);
+  if (text === null) return 0;
   const milliseconds = Number(text);
   if (Number.isSafeInteger(milliseconds) && milliseconds > 0) return milliseconds;
   throw new StorageError(`${file} does not say how many milliseconds: wait for a few seconds, then remove it`);

@@ -6,11 +6,10 @@
  * and a crash at any step is gone on from. The last step is one rename, which takes the identity to its place.
  */
 
-import { access } from "node:fs/promises";
 import { join } from "node:path";
 import type { BackupFile } from "../../storage/backup/backup-file.ts";
 import { type DirectoryIdentity, layOut, recoveryIn } from "../../storage/directory/data-directory.ts";
-import { removeDurably, renameDurably } from "../../storage/disk/files.ts";
+import { isAccessible, removeDurably, renameDurably } from "../../storage/disk/files.ts";
 import { surveyBackup } from "../../storage/snapshot/backup-state.ts";
 import { fillFromBackup, type Restored, readRevocations, restoredFrom } from "./restore.ts";
 
@@ -48,13 +47,6 @@ async function replacedPaths(root: string): Promise<readonly string[]> {
 
 /** If that was done before, what has the name now is new and unfinished. */
 async function putAside(path: string): Promise<void> {
-  if (await isThere(`${path}${ending}`)) await removeDurably(path);
-  else if (await isThere(path)) await renameDurably(path, `${path}${ending}`);
-}
-
-async function isThere(path: string): Promise<boolean> {
-  return await access(path).then(
-    () => true,
-    () => false,
-  );
+  if (await isAccessible(`${path}${ending}`)) await removeDurably(path);
+  else if (await isAccessible(path)) await renameDurably(path, `${path}${ending}`);
 }

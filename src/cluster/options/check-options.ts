@@ -7,6 +7,7 @@
 import { isNodeId } from "../../base/address/node-id.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { tlsModes } from "../../base/tls/mode.ts";
+import { isObject } from "../../client/call/response.ts";
 import { hasCredentials } from "../../client/transport/endpoints.ts";
 import type { ClusterOptions, OfEachNode } from "./cluster-options.ts";
 import { nodeLimits } from "./defaults.ts";
@@ -167,7 +168,7 @@ function checkData(options: StartOptions): void {
 }
 
 function requireObject(caller: string, options: unknown, example: string): void {
-  if (typeof options === "object" && options !== null && !Array.isArray(options)) return;
+  if (isObject(options)) return;
   throw new StartError(`${caller} takes its options as an object, as ${example}, not ${shown(options)}`);
 }
 
@@ -189,10 +190,6 @@ function isBackupPlan(value: unknown): boolean {
   if (tokens !== undefined && typeof tokens !== "boolean") return false;
   const isDirectory = typeof directory === "string" && directory !== "";
   return isDirectory && Number(everyMs) >= backupEveryMsMin && Number.isInteger(keep) && Number(keep) >= 1;
-}
-
-function isObject(value: unknown): boolean {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 function fieldOf(value: unknown, name: string): unknown {

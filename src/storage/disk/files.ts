@@ -8,7 +8,7 @@
  */
 
 import { constants, type Stats } from "node:fs";
-import { cp, mkdir, open, readFile, rename, rm, stat } from "node:fs/promises";
+import { access, cp, mkdir, open, readFile, rename, rm, stat } from "node:fs/promises";
 import { basename, dirname, resolve } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { StorageError } from "../../base/errors/balsa-error.ts";
@@ -104,6 +104,14 @@ export async function syncDirectory(path: string): Promise<void> {
   if (process.platform !== "win32") await syncPath(path);
 }
 
+/** False also if the path cannot be reached. */
+export async function isAccessible(path: string): Promise<boolean> {
+  return await access(path).then(
+    () => true,
+    () => false,
+  );
+}
+
 /** The system's code of a failed call (`ENOSPC`, `EACCES`), the error's text when it has none. */
 export function errorCode(error: unknown): string {
   if (isError(error) && "code" in error && typeof error.code === "string") return error.code;
@@ -137,7 +145,8 @@ async function retryWhileBusy(call: () => Promise<void>): Promise<void> {
   await call();
 }
 
-async function orStorageError<Result>(what: string, call: () => Promise<Result>): Promise<Result> {
+/** Turns a failure of `call` into a StorageError whose message starts with `what`. */
+export async function orStorageError<Result>(what: string, call: () => Promise<Result>): Promise<Result> {
   try {
     return await call();
   } catch (cause) {

@@ -10,10 +10,9 @@
  * builds refuse. So a crash at any moment leaves one of the two whole.
  */
 
-import { access } from "node:fs/promises";
 import { join } from "node:path";
 import { declareSegments, hasLevelLog } from "../directory/data-directory.ts";
-import { makeDirectoryDurably, removeDurably, syncDirectory } from "../disk/files.ts";
+import { isAccessible, makeDirectoryDurably, removeDurably, syncDirectory } from "../disk/files.ts";
 import { lockDirectory } from "./directory-lock.ts";
 import { DiskLogFiles } from "./disk-log-files.ts";
 import { destroyLevel, LevelLog } from "./level-log.ts";
@@ -65,11 +64,7 @@ async function carryOver(directory: string, segments: string, root: string): Pro
 
 /** LevelDB removes its lock's file last. */
 async function removeLevelLog(directory: string): Promise<void> {
-  const isThere = await access(join(directory, "LOCK")).then(
-    () => true,
-    () => false,
-  );
-  if (!isThere) return;
+  if (!(await isAccessible(join(directory, "LOCK")))) return;
   await destroyLevel(directory);
   await syncDirectory(directory);
 }

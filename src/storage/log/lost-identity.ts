@@ -5,7 +5,7 @@
  * The directory stays who it was, because nothing that it has promised was in that file.
  */
 
-import { access, readFile, realpath } from "node:fs/promises";
+import { readFile, realpath } from "node:fs/promises";
 import { join } from "node:path";
 import { StorageError } from "../../base/errors/balsa-error.ts";
 import {
@@ -16,7 +16,7 @@ import {
   recoveryIn,
   writeLostIdentity,
 } from "../directory/data-directory.ts";
-import { errorCode } from "../disk/files.ts";
+import { errorCode, isAccessible } from "../disk/files.ts";
 import { decodeSlot, slotBytes } from "./watermark/mark.ts";
 
 /** Who owns the directory, if `identity.json` is missing or damaged and the watermark is not; else null. Changes nothing. */
@@ -43,8 +43,8 @@ export async function restoreLostIdentity(data: string): Promise<boolean> {
   const root = await realpath(data);
   const { logDirectory } = await layOut(root, null);
   const [isLevel, isSegments] = [
-    await isThere(join(logDirectory, "CURRENT")),
-    await isThere(join(logDirectory, "segments")),
+    await isAccessible(join(logDirectory, "CURRENT")),
+    await isAccessible(join(logDirectory, "segments")),
   ];
   // The log was being carried over, and only the lost file said which of the two counts.
   if (isLevel && isSegments) return false;
@@ -55,18 +55,11 @@ export async function restoreLostIdentity(data: string): Promise<boolean> {
 /** Whether `identity.json` is missing from a directory that holds data, or is damaged. */
 export async function isIdentityLost(data: string): Promise<boolean> {
   const root = await realpath(data).catch(() => null);
-  if (root === null || (await isThere(join(recoveryIn(root), "identity.json")))) return false;
+  if (root === null || (await isAccessible(join(recoveryIn(root), "identity.json")))) return false;
   try {
     return (await readIdentity(root)) === null && (await orphanIn(root)) !== undefined;
   } catch (cause) {
     // One that cannot be read may be sound, and one of a later version is.
     return cause instanceof StorageError && !/^E[A-Z]+$/.test(errorCode(cause.cause));
   }
-}
-
-async function isThere(path: string): Promise<boolean> {
-  return await access(path).then(
-    () => true,
-    () => false,
-  );
 }

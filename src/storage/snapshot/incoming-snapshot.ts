@@ -4,10 +4,9 @@
  */
 
 import { type FileHandle, open } from "node:fs/promises";
-import { StorageError } from "../../base/errors/balsa-error.ts";
 import type { EntryId, NodeId, SnapshotMetadata } from "../../raft/types.ts";
 import { isDiskFull } from "../disk/disk-space.ts";
-import { errorCode, privateFileMode, removeDurably } from "../disk/files.ts";
+import { orStorageError, privateFileMode, removeDurably } from "../disk/files.ts";
 import type { SnapshotJobs } from "./jobs.ts";
 import type { SnapshotDirectory } from "./snapshot-directory.ts";
 
@@ -57,7 +56,7 @@ export class IncomingSnapshot {
     const transfer = this.#transfer;
     if (transfer === null || !isNext(transfer, chunk)) return { offset: 0, accepted: false };
     try {
-      await failing(transfer.path, () => transfer.file.writeFile(chunk.bytes));
+      await orStorageError(`cannot write ${transfer.path}`, () => transfer.file.writeFile(chunk.bytes));
     } catch (cause) {
       if (!isDiskFull(cause)) throw cause;
       await this.close();
@@ -84,7 +83,7 @@ export class IncomingSnapshot {
     if (!isNext(transfer, { from, snapshot, offset: transfer.offset })) return 0;
     if (transfer.offset < bytes.length) return 0;
     const stored = Buffer.alloc(bytes.length);
-    await failing(transfer.path, () => transfer.file.read(stored, 0, stored.length, 0));
+    await orStorageError(`cannot write ${transfer.path}`, () => transfer.file.read(stored, 0, stored.length, 0));
     return stored.equals(bytes) ? transfer.offset : 0;
   }
 
@@ -92,13 +91,19 @@ export class IncomingSnapshot {
     await this.close();
     const id = { index: snapshot.lastIncludedIndex, term: snapshot.lastIncludedTerm };
     const path = this.#directory.incomingPath(id);
-    this.#transfer = { from, id, path, file: await failing(path, () => open(path, "w+", privateFileMode)), offset: 0 };
+    this.#transfer = {
+      from,
+      id,
+      path,
+      file: await orStorageError(`cannot write ${path}`, () => open(path, "w+", privateFileMode)),
+      offset: 0,
+    };
   }
 
   async #finish(transfer: Transfer): Promise<ChunkVerdict> {
     this.#transfer = null;
     const { file, path, id } = transfer;
-    await failing(path, () => file.sync());
+    await orStorageError(`cannot write ${path}`, () => file.sync());
     await file.close();
     const { header } = await this.#jobs.inspectSnapshot(path);
     const isAsked = header?.metadata.lastIncludedIndex === id.index && header.metadata.lastIncludedTerm === id.term;
@@ -118,12 +123,4 @@ function isNext(transfer: Transfer, chunk: Pick<IncomingChunk, "from" | "snapsho
     transfer.id.term === chunk.snapshot.lastIncludedTerm &&
     transfer.offset === chunk.offset
   );
-}
-
-async function failing<Result>(path: string, call: () => Promise<Result>): Promise<Result> {
-  try {
-    return await call();
-  } catch (cause) {
-    throw new StorageError(`cannot write ${path}: ${errorCode(cause)}`, { cause });
-  }
 }

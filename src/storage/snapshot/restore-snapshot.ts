@@ -9,7 +9,7 @@ import { StorageError } from "../../base/errors/balsa-error.ts";
 import { metaKey } from "../../kv/rows/keys.ts";
 import { addNumberedRow, encodeMeta, type StateMeta } from "../../kv/rows/meta.ts";
 import type { RowChange } from "../../kv/rows/row.ts";
-import { errorCode } from "../disk/files.ts";
+import { orStorageError } from "../disk/files.ts";
 import {
   blockHeadBytes,
   decodeBlockHead,
@@ -91,10 +91,6 @@ class Source {
   }
 }
 
-async function reading<Result>(path: string, call: () => Promise<Result>): Promise<Result> {
-  try {
-    return await call();
-  } catch (cause) {
-    throw new StorageError(`cannot read the snapshot ${path}: ${errorCode(cause)}`, { cause });
-  }
+function reading<Result>(path: string, call: () => Promise<Result>): Promise<Result> {
+  return orStorageError(`cannot read the snapshot ${path}`, call);
 }

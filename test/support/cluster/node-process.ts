@@ -3,11 +3,12 @@
  * Real nodes as real processes, as a user starts them: on loopback, in temporary directories, ended by pid.
  */
 
-import { type ChildProcess, spawn } from "node:child_process";
+import { type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { Child } from "../../../scripts/stage/child.ts";
 import { freePorts } from "../../../scripts/stage/ports.ts";
 import { until } from "../until.ts";
 
@@ -39,7 +40,8 @@ export class NodeProcess {
   async start(...how: readonly string[]): Promise<string> {
     const { id, http, raft, data } = this.addresses;
     const options = ["serve", "--id", id, "--http", http, "--raft", raft, "--data", data];
-    const child = spawn(process.execPath, [main, ...options, ...how], { stdio: ["ignore", "pipe", "pipe"] });
+    const child = new Child(process.execPath, [main, ...options, ...how]).process;
+    child.stdin.end();
     this.#child = child;
     return await new Promise((resolve, reject) => {
       child.once("exit", (code, signal) => reject(new Error(`${id} ended (${code ?? signal}):\n${this.output}`)));
@@ -48,8 +50,8 @@ export class NodeProcess {
         const ready = /^ready .*$/m.exec(this.output);
         if (ready !== null) resolve(ready[0]);
       };
-      child.stdout?.on("data", hear);
-      child.stderr?.on("data", hear);
+      child.stdout.on("data", hear);
+      child.stderr.on("data", hear);
     });
   }
 

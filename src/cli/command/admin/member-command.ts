@@ -11,7 +11,7 @@ import { withoutCall } from "../../../client/support/refusal.ts";
 import { withProgress } from "../../../cluster/launch/progress.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
 import { mayGoOn, promptOf } from "../io/confirm.ts";
-import { advise, complain, openClient, outputOf } from "../io/open-client.ts";
+import { advise, complain, openClient, outputOf, textFlag } from "../io/open-client.ts";
 import { printDone, printMember, printMembers } from "../io/print.ts";
 
 export type MemberCommandName = "list" | "add" | "remove" | "promote" | "update" | "replace";
@@ -82,7 +82,7 @@ async function mayRemove(client: BalsaClient, id: string, flags: Flags): Promise
  */
 async function replace(client: BalsaClient, id: string, flags: Flags): Promise<number> {
   const { httpAddr, raftAddr } = addressesOf(flags);
-  const incarnation = textIn(flags, "incarnation");
+  const incarnation = textFlag(flags, "incarnation");
   const before = (await client.members.list()).find((member) => member.id === id);
   if (before === undefined) throw new BalsaError("MEMBER_NOT_FOUND", `no member is called ${id}`);
   const question = `${id} is alive: its data directory would be given up for a new, empty one. Go on?`;
@@ -137,7 +137,7 @@ function newMemberOf(id: string, flags: Flags): NewMember {
   if (httpAddr === undefined || raftAddr === undefined) {
     throw new UsageError("--http and --raft are required: where clients and other nodes reach the new member");
   }
-  const incarnation = textIn(flags, "incarnation");
+  const incarnation = textFlag(flags, "incarnation");
   const role = flags["learner"] === true ? "learner" : "voter";
   return { id, httpAddr, raftAddr, role, ...(incarnation === undefined ? {} : { incarnation }) };
 }
@@ -153,13 +153,8 @@ function addressesOf(flags: Flags): MemberAddresses {
   return { ...(httpAddr === undefined ? {} : { httpAddr }), ...(raftAddr === undefined ? {} : { raftAddr }) };
 }
 
-function textIn(flags: Flags, name: string): string | undefined {
-  const value = flags[name];
-  return typeof value === "string" ? value : undefined;
-}
-
 function addressIn(flags: Flags, name: "http" | "raft"): string | undefined {
-  const text = textIn(flags, name);
+  const text = textFlag(flags, name);
   if (text === undefined || parseAddress(text) !== null) return text;
   throw new UsageError(`--${name}: ${JSON.stringify(text)} is not host:port (as 127.0.0.1:8091 or [::1]:8091)`);
 }
