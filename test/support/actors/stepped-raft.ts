@@ -46,7 +46,7 @@ export class SteppedRaft {
   readonly #log: LogActor;
   readonly #storage: SegmentLog;
   readonly #raftInputs: RaftActorInput[] = [];
-  readonly #logInputs: LogInput[] = [];
+  #logInputs: LogInput[] = [];
   readonly #wiring = new Wiring(
     {
       raft: (input) => this.#raftInputs.push(input),
@@ -114,7 +114,11 @@ export class SteppedRaft {
         this.sendSnapshots.push(...effects.sendSnapshots);
       });
       if (effects.beginsDeferral) this.deferralsBegun += 1;
-      while (this.#logInputs.length > 0) await stepLog(this.#log, this.#storage, this.#logInputs, this.#wiring);
+      while (this.#logInputs.length > 0) {
+        await stepLog(this.#log, this.#storage, this.#logInputs, this.#wiring);
+        // Reads get no response, so that a test can see what raft waits for.
+        this.#logInputs = this.#logInputs.filter(({ kind }) => kind !== "entriesRead");
+      }
       waiting = this.#raftInputs.splice(0);
     }
   }
