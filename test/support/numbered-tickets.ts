@@ -3,7 +3,7 @@
  * Tickets that tests call by numbers.
  */
 
-import { Ticket } from "../../src/actors/ingress/ticket.ts";
+import { Ticket } from "../../src/actors/ingress/request.ts";
 
 export class NumberedTicket extends Ticket {
   readonly requestId: number;

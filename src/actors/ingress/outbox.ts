@@ -6,9 +6,7 @@
 import type { ErrorCode } from "../../base/errors/codes.ts";
 import type { IngressToRaft } from "../protocol/ingress-raft.ts";
 import type { IngressToStore } from "../protocol/store-ingress.ts";
-import { refusal } from "./refusal.ts";
-import type { Milestones, Outcome } from "./request.ts";
-import type { Ticket } from "./ticket.ts";
+import { type Milestones, type Outcome, refusal, type Ticket } from "./request.ts";
 import type { Waits } from "./waits.ts";
 
 export interface Answer {

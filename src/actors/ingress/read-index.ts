@@ -9,9 +9,7 @@
 import type { ErrorCode } from "../../base/errors/codes.ts";
 import type { ReadGranted, ReadRefused } from "../protocol/ingress-raft.ts";
 import type { Parts } from "./parts.ts";
-import { shuttingDown } from "./refusal.ts";
-import type { Milestones } from "./request.ts";
-import { Ticket } from "./ticket.ts";
+import { type Milestones, shuttingDown, Ticket } from "./request.ts";
 import type { Holder, Wait } from "./waits.ts";
 
 /** Rounds of each kind under way; with two, reads that arrive during one need not wait for its end. */

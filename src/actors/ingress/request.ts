@@ -1,12 +1,11 @@
 /**
  * @module
- * What a client asks of this node once its request has been parsed, and what it is told in the end: plain data,
- * free of sockets.
+ * The requests that the ingress actor takes and their outcomes, as plain data, and the ticket that links the two.
  */
 
+import type { ErrorCode } from "../../base/errors/codes.ts";
 import type { Idempotency, Operation, Principal } from "../../kv/command.ts";
 import type { Result } from "../../kv/result.ts";
-import type { Refusal } from "./refusal.ts";
 
 export interface JoiningMember {
   readonly nodeId: string;
@@ -98,4 +97,27 @@ export interface ReadinessCheck {
   readonly name: string;
   readonly ok: boolean;
   readonly detail: string;
+}
+
+export interface Refusal {
+  readonly kind: "refused";
+  readonly code: ErrorCode;
+  readonly detail: string;
+}
+
+export function refusal(code: ErrorCode, detail: string): Refusal {
+  return { kind: "refused", code, detail };
+}
+
+export const shuttingDown: Refusal = refusal("SHUTTING_DOWN", "this node is shutting down");
+
+/** For one request. Who waits for the outcome extends it; a plain one is for work that no client waits for. */
+export class Ticket {
+  /** Where it stands in `Waits`, which alone sets it; -1 while it does not. */
+  place = -1;
+  /** Higher for those that came into `Waits` later. */
+  arrival = 0;
+
+  /** Called at most once, after the turn that has decided the request. That may follow its cancellation. */
+  onOutcome(_outcome: Outcome, _milestones: Milestones | null): void {}
 }

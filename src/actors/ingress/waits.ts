@@ -4,7 +4,7 @@
  */
 
 import { assert } from "../../base/errors/assert.ts";
-import type { Ticket } from "./ticket.ts";
+import type { Ticket } from "./request.ts";
 
 /** What a holder keeps of a request says more. */
 export interface Wait {

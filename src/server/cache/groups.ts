@@ -12,7 +12,7 @@ import type { HttpCaller } from "./http-call.ts";
 import { OriginSource } from "./origin-source.ts";
 import { OwnedGroup } from "./owned-group.ts";
 import type { Peers } from "./peers.ts";
-import { type LoadFromProgram, ProgramSource } from "./program-source.ts";
+import { type LoadFromProgram, ProgramSource } from "./program-loads.ts";
 import { StoreGroup } from "./store-group.ts";
 
 export interface GroupParts {

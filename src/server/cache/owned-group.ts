@@ -6,7 +6,6 @@
 import { Loads, within } from "../../base/cache/loads.ts";
 import { type CacheBounds, join, type Loaded, ReadThrough } from "../../base/cache/read-through.ts";
 import type { CacheAnswer, CacheAsk, CacheMember, Group, GroupCounts, GroupTally } from "./group.ts";
-import { HotKeys } from "./hot-keys.ts";
 import type { Peers } from "./peers.ts";
 import { type Content, loadedOf, type Source } from "./source.ts";
 
@@ -131,4 +130,28 @@ export class OwnedGroup implements Group {
 
 function answerOf(content: Content | null, freshMs: number): CacheAnswer {
   return { value: content?.bytes ?? null, revision: 0, freshMs, metadata: content };
+}
+
+/** A key is hot when it is asked for again within this time, or a little later. */
+const windowMs = 5_000;
+/** In one window; what comes after is not counted. */
+const keysMax = 10_000;
+
+export class HotKeys {
+  #now = new Set<string>();
+  #before: ReadonlySet<string> = new Set();
+  #beganAtMs = Number.NEGATIVE_INFINITY;
+
+  /** Counts this question, too. `nowMs`: a monotonic clock. */
+  isHot(key: string, nowMs: number): boolean {
+    const sinceMs = nowMs - this.#beganAtMs;
+    if (sinceMs >= windowMs) {
+      this.#before = sinceMs < 2 * windowMs ? this.#now : new Set();
+      this.#now = new Set();
+      this.#beganAtMs = nowMs;
+    }
+    const isHot = this.#now.has(key) || this.#before.has(key);
+    if (this.#now.size < keysMax) this.#now.add(key);
+    return isHot;
+  }
 }

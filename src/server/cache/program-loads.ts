@@ -1,12 +1,17 @@
 /**
  * @module
- * Asks the program's thread for values, and finds who waits for each answer.
+ * The cache source that calls a function of the embedding program, on the program's thread.
  */
 
+import { isUtf8 } from "node:buffer";
 import type { IngressToMain, MainToIngress } from "../../actors/protocol/main-ingress.ts";
 import type { Edge } from "../../actors/runtime/channel.ts";
 import { within } from "../../base/cache/loads.ts";
+import type { Loaded } from "../../base/cache/read-through.ts";
 import { unreachable } from "../../base/errors/assert.ts";
+import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { keyBytes } from "./key.ts";
+import { type Content, loadedOf, type Source, sourceFailed, sourceTooSlow } from "./source.ts";
 
 type EdgeToMain = Pick<Edge<MainToIngress, IngressToMain>, "send" | "onMessages" | "close">;
 
@@ -58,6 +63,33 @@ export class ProgramLoads {
         return waiting?.reject(new Error("the function failed"));
       default:
         unreachable(message);
+    }
+  }
+}
+
+/** Null when there is no such key. Rejects when the function threw, and with TIMEOUT when it is late. */
+export type LoadFromProgram = (group: string, key: string, timeoutMs: number) => Promise<Uint8Array | null>;
+
+export class ProgramSource implements Source {
+  readonly #group: string;
+  readonly #timeoutMs: number;
+  readonly #load: LoadFromProgram;
+
+  constructor(group: string, timeoutMs: number, load: LoadFromProgram) {
+    this.#group = group;
+    this.#timeoutMs = timeoutMs;
+    this.#load = load;
+  }
+
+  /** The function is given text: a key that is none is not there. */
+  async load(key: string): Promise<Loaded<Content>> {
+    const bytes = Buffer.from(keyBytes(key));
+    if (!isUtf8(bytes)) return loadedOf(null);
+    try {
+      return loadedOf(await this.#load(this.#group, bytes.toString(), this.#timeoutMs));
+    } catch (error) {
+      if (error instanceof BalsaError) throw sourceTooSlow(this.#timeoutMs);
+      throw sourceFailed("the function of this group failed; the program's log says why");
     }
   }
 }

@@ -11,8 +11,7 @@ import { AuditLog, abandoned } from "./exchange/audit.ts";
 import type { Exchange } from "./exchange/exchange.ts";
 import type { HttpOptions } from "./exchange/options.ts";
 import { type CurrentClusterId, identifyCluster } from "./guard/cluster-id.ts";
-import { Guard } from "./guard/guard.ts";
-import { answerPreflight, isPreflight } from "./guard/preflight.ts";
+import { answerPreflight, Guard, isPreflight } from "./guard/guard.ts";
 import { type Scheme, Schemes } from "./guard/schemes.ts";
 import { findRoute, type GuardedEndpoint } from "./routes.ts";
 

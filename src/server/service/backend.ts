@@ -3,9 +3,8 @@
  * What the answers to requests need of the node behind them. The ingress actor implements it; tests have a double.
  */
 
-import type { IngressRequest, ReadinessCheck } from "../../actors/ingress/request.ts";
+import type { IngressRequest, ReadinessCheck, Ticket } from "../../actors/ingress/request.ts";
 import type { SettingsView } from "../../actors/ingress/settings.ts";
-import type { Ticket } from "../../actors/ingress/ticket.ts";
 import type { LogFields } from "../../actors/runtime/context.ts";
 import type { WatchedActor } from "../../actors/runtime/watchdog.ts";
 import type { PortTls, TlsPort } from "../../base/tls/mode.ts";

@@ -4,13 +4,12 @@
  * It is internal to the service. Protocols never get it.
  */
 
-import type { IngressRequest, Milestones, Outcome } from "../../actors/ingress/request.ts";
-import { Ticket } from "../../actors/ingress/ticket.ts";
+import { type IngressRequest, type Milestones, type Outcome, Ticket } from "../../actors/ingress/request.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Idempotency, Operation } from "../../kv/command.ts";
 import type { Result } from "../../kv/result.ts";
 import type { Call } from "./auth/access.ts";
-import { ownedBy, principalOf } from "./auth/principal.ts";
+import { ownedBy, principalOf } from "./auth/token-table.ts";
 import type { Backend } from "./backend.ts";
 import { StateRefusal } from "./errors.ts";
 import { tooStale } from "./freshness.ts";

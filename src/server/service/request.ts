@@ -3,8 +3,7 @@
  * What the service needs from a protocol's request: its credentials, its limits, and the ways to end it without a result.
  */
 
-import type { Milestones } from "../../actors/ingress/request.ts";
-import type { Ticket } from "../../actors/ingress/ticket.ts";
+import type { Milestones, Ticket } from "../../actors/ingress/request.ts";
 import type { ErrorCode } from "../../base/errors/codes.ts";
 
 /** A protocol implements this once. The service passes the same object to the callback that encodes the result. */

@@ -14,12 +14,12 @@ import {
 } from "../../actors/runtime/shared-counters.ts";
 import type { NamedCounts } from "../cache/groups.ts";
 import type { WatchCounts } from "../service/watch/hub.ts";
-import { backupAgeMs } from "./backup-age.ts";
 import { cacheFamilies } from "./cache-metrics.ts";
 import type { Family, Sample } from "./family.ts";
 import { memberFamilies } from "./member-metrics.ts";
 import { countedMethods, durationBoundsMs, type Meter, requestKinds } from "./meter.ts";
 import { repairFamily } from "./repairs.ts";
+import { backupAgeMs } from "./status.ts";
 
 export interface MetricSources {
   readonly board: Board;

@@ -15,7 +15,6 @@ import type { Board } from "../../actors/runtime/shared-counters.ts";
 import type { WatchedActor } from "../../actors/runtime/watchdog.ts";
 import { levelOf } from "../../raft/members/configuration.ts";
 import type { Configuration } from "../../raft/types.ts";
-import { backupAgeMs } from "./backup-age.ts";
 import { runningRepairs } from "./repairs.ts";
 
 /** How old the state of a ready node may be, unless slow ticks allow more (`IngressConfig.stateAgeMsMax`). */
@@ -142,4 +141,11 @@ function checkMember(nodeId: string, { members, voters }: Configuration): Readin
     return { name, ok: false, detail: `${nodeId} is a learner still, and is to be promoted` };
   }
   return { name, ok: true, detail: `${nodeId} is a member` };
+}
+
+/** Milliseconds; null while there is none, undefined without a schedule. */
+export function backupAgeMs(board: Board): number | null | undefined {
+  if (board.get("backupsScheduled") === 0) return undefined;
+  const madeAtMs = board.get("backupAtMs");
+  return madeAtMs === 0 ? null : Math.max(0, Date.now() - madeAtMs);
 }

@@ -3,9 +3,8 @@
  * The node behind an HTTP server, played by the test, and limits that a test reaches.
  */
 
-import type { IngressRequest, Outcome, ReadinessCheck } from "../../../src/actors/ingress/request.ts";
+import type { IngressRequest, Outcome, ReadinessCheck, Ticket } from "../../../src/actors/ingress/request.ts";
 import { Settings } from "../../../src/actors/ingress/settings.ts";
-import type { Ticket } from "../../../src/actors/ingress/ticket.ts";
 import { type HttpOptions, httpDefaults } from "../../../src/server/http/exchange/options.ts";
 import { HttpServer } from "../../../src/server/http/server.ts";
 import type { Backend } from "../../../src/server/service/backend.ts";

@@ -4,9 +4,7 @@
  */
 
 import type { Parts } from "../parts.ts";
-import { type Refusal, shuttingDown } from "../refusal.ts";
-import type { IngressRequest } from "../request.ts";
-import type { Ticket } from "../ticket.ts";
+import { type IngressRequest, type Refusal, shuttingDown, type Ticket } from "../request.ts";
 import type { Holder, Wait } from "../waits.ts";
 
 export interface HeldRequest<Request extends IngressRequest = IngressRequest> extends Wait {

@@ -7,9 +7,7 @@
 import { assert } from "../../../base/errors/assert.ts";
 import { operationLevels } from "../../../storage/format/level.ts";
 import type { Parts } from "../parts.ts";
-import type { Refusal } from "../refusal.ts";
-import type { IngressRequest } from "../request.ts";
-import type { Ticket } from "../ticket.ts";
+import type { IngressRequest, Refusal, Ticket } from "../request.ts";
 import { levelRefusal } from "../writes/level.ts";
 import { type HeldRequest, HeldRequests } from "./held-requests.ts";
 

@@ -4,9 +4,7 @@
  */
 
 import type { Parts } from "../parts.ts";
-import { refusal } from "../refusal.ts";
-import type { IngressRequest } from "../request.ts";
-import type { Ticket } from "../ticket.ts";
+import { type IngressRequest, refusal, type Ticket } from "../request.ts";
 import { type HeldRequest, HeldRequests } from "./held-requests.ts";
 
 const unknownLeader = refusal("NO_LEADER", "no leader to redirect to is known");

@@ -4,10 +4,8 @@
  */
 
 import type { Parts } from "../parts.ts";
-import { refusal } from "../refusal.ts";
-import type { IngressRequest } from "../request.ts";
+import { type IngressRequest, refusal, type Ticket } from "../request.ts";
 import type { SettingsView } from "../settings.ts";
-import type { Ticket } from "../ticket.ts";
 import { HeldRequests } from "./held-requests.ts";
 
 type SettingsRequest = Extract<IngressRequest, { readonly kind: "settings" }>;

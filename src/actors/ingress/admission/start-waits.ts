@@ -5,8 +5,7 @@
  */
 
 import type { Parts } from "../parts.ts";
-import { refusal } from "../refusal.ts";
-import type { Ticket } from "../ticket.ts";
+import { refusal, type Ticket } from "../request.ts";
 import { HeldRequests } from "./held-requests.ts";
 
 const starting = refusal("NO_LEADER", "this node is starting, and has not read its term and revision yet");

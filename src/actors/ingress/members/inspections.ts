@@ -7,7 +7,7 @@
 import type { Inspected, MemberProgress } from "../../protocol/ingress-raft.ts";
 import type { Parts } from "../parts.ts";
 import type { Barrier } from "../read-index.ts";
-import type { Ticket } from "../ticket.ts";
+import type { Ticket } from "../request.ts";
 import type { Holder, Wait } from "../waits.ts";
 import { type ConfigurationBarriers, catchUpMsMax } from "./configuration-barriers.ts";
 import { describeMembers } from "./list.ts";

@@ -10,7 +10,7 @@
 import type { MemberProgress } from "../../protocol/ingress-raft.ts";
 import type { Parts } from "../parts.ts";
 import type { Barrier, ConfirmedReads } from "../read-index.ts";
-import type { Ticket } from "../ticket.ts";
+import type { Ticket } from "../request.ts";
 import type { Holder, Wait } from "../waits.ts";
 import { type ConfigurationBarriers, catchUpMsMax } from "./configuration-barriers.ts";
 import type { Inspections } from "./inspections.ts";

@@ -5,7 +5,7 @@
 
 import { keepAliveLeasesMax } from "../../../kv/limits.ts";
 import type { Parts } from "../parts.ts";
-import type { Ticket } from "../ticket.ts";
+import type { Ticket } from "../request.ts";
 import type { Holder, Wait } from "../waits.ts";
 import type { PendingWrite } from "./batch.ts";
 import { lateness } from "./outcome.ts";

@@ -7,7 +7,7 @@ import type { Command } from "../../../kv/command.ts";
 import { levelOf } from "../../../raft/members/configuration.ts";
 import type { Configuration } from "../../../raft/types.ts";
 import { commandLevel, groupOptionsLevel, operationLevel, operationLevels } from "../../../storage/format/level.ts";
-import { type Refusal, refusal } from "../refusal.ts";
+import { type Refusal, refusal } from "../request.ts";
 
 /** What a refusal calls the writes that a level has brought. */
 const features: Readonly<Record<number, string>> = {

@@ -7,8 +7,7 @@
 import { errorKinds } from "../../../base/errors/codes.ts";
 import type { Result, Refusal as ResultRefusal } from "../../../kv/result.ts";
 import type { NodeView } from "../parts.ts";
-import { type Refusal, refusal, shuttingDown } from "../refusal.ts";
-import type { Outcome } from "../request.ts";
+import { type Outcome, type Refusal, refusal, shuttingDown } from "../request.ts";
 import type { PendingWrite } from "./batch.ts";
 
 export const queueFull: Refusal = refusal("OVERLOADED", "too many bytes wait to be written at this node");

@@ -17,9 +17,7 @@ import type { ProposalAccepted, ProposalRefused } from "../../protocol/ingress-r
 import type { WireResult } from "../../protocol/store-ingress.ts";
 import { ById } from "../by-id.ts";
 import type { Parts } from "../parts.ts";
-import { type Refusal, refusal } from "../refusal.ts";
-import type { Outcome } from "../request.ts";
-import { Ticket } from "../ticket.ts";
+import { type Outcome, type Refusal, refusal, Ticket } from "../request.ts";
 import type { Holder } from "../waits.ts";
 import { type Batch, batchOf, decided, type OnOutcome, type PendingWrite, slabOf } from "./batch.ts";
 import { Gathering } from "./group-commit.ts";

@@ -8,7 +8,7 @@ import { parseDialledAddress } from "../../../base/address/address.ts";
 import { isIncarnation, isNodeId } from "../../../base/address/node-id.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { bad, shown } from "../../parse/fields.ts";
-import { parseFields } from "../../parse/json-body.ts";
+import { parseFields } from "../../parse/json-text.ts";
 
 /** The body of `POST /join`. */
 export function parseJoin(body: Uint8Array): JoiningMember {

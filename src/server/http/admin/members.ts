@@ -6,9 +6,9 @@
 import type { MemberEdit } from "../../../actors/ingress/request.ts";
 import { isNodeId } from "../../../base/address/node-id.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
-import { parseNothing } from "../../parse/json-body.ts";
+import { parseNothing } from "../../parse/json-text.ts";
 import type { OnMembers } from "../../service/members.ts";
-import { type Context, type ExchangeCall, type Target } from "../context.ts";
+import type { Context, ExchangeCall, Target } from "../context.ts";
 import type { Exchange } from "../exchange/exchange.ts";
 import { validateTimeout } from "../exchange/header.ts";
 import { parseQuery } from "../exchange/query.ts";

@@ -6,9 +6,9 @@
 import type { LogFields } from "../../../actors/runtime/context.ts";
 import { bad } from "../../parse/fields.ts";
 import { textOrBase64 } from "../../parse/item-json.ts";
-import { parseNothing } from "../../parse/json-body.ts";
+import { parseNothing } from "../../parse/json-text.ts";
 import { type TokenInfo, unknownToken } from "../../service/tokens.ts";
-import { type Context, type ExchangeCall, type Target } from "../context.ts";
+import type { Context, ExchangeCall, Target } from "../context.ts";
 import type { Exchange } from "../exchange/exchange.ts";
 import { conditionFields, refuseFields } from "../exchange/header.ts";
 import { parseQuery } from "../exchange/query.ts";

@@ -4,8 +4,7 @@
  */
 
 import { ServerResponse } from "node:http";
-import type { Milestones } from "../../../actors/ingress/request.ts";
-import type { Ticket } from "../../../actors/ingress/ticket.ts";
+import type { Milestones, Ticket } from "../../../actors/ingress/request.ts";
 import type { LogFields } from "../../../actors/runtime/context.ts";
 import { assert } from "../../../base/errors/assert.ts";
 import { type ErrorCode, errorKinds } from "../../../base/errors/codes.ts";

@@ -7,7 +7,7 @@
  */
 
 import type { Socket } from "node:net";
-import { isSameSecret } from "../../service/auth/same-secret.ts";
+import { isSameSecret } from "../../service/auth/secret.ts";
 import { type HeaderFields, readFields } from "./fields.ts";
 
 export interface QuickRequest {

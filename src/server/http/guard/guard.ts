@@ -13,6 +13,8 @@ import { isLoopback } from "../../../base/address/address.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { type Credentials, dnsNamesOf } from "../../../base/tls/credentials.ts";
 import type { PortTls } from "../../../base/tls/mode.ts";
+import type { Exchange } from "../exchange/exchange.ts";
+import type { HttpRequest } from "../exchange/message.ts";
 
 /** The name without the dot that may end it, and the port with its colon. */
 const hostForm = /^(\[[0-9a-f:.]+\]|[^:/?#@[\]\s]+?)\.?(:\d{1,5})?$/;
@@ -115,4 +117,23 @@ function plainHost(host: string): string {
   const lower = host.toLowerCase();
   const [, name, port = ""] = hostForm.exec(lower) ?? [];
   return name === undefined ? lower : name + port;
+}
+
+const allowedFields =
+  "Authorization, Content-Type, Accept, If-Match, If-None-Match, Balsa-Timeout, Balsa-Min-Revision, Idempotency-Key, Balsa-Session, Balsa-Cluster-Id, Last-Event-ID, Range, If-Range";
+
+/** Whether this is a browser's CORS preflight request (Fetch standard). */
+export function isPreflight(request: HttpRequest): boolean {
+  return request.method === "OPTIONS" && request.headers["access-control-request-method"] !== undefined;
+}
+
+/** The guard has let the origin pass; without one there is nothing to allow. */
+export function answerPreflight(exchange: Exchange): void {
+  if (exchange.origin === "") {
+    exchange.refuse("FORBIDDEN", "no origin is named that --cors-origin allows");
+    return;
+  }
+  const headers = ["Access-Control-Allow-Methods", "GET, HEAD, PUT, POST, PATCH, DELETE"];
+  headers.push("Access-Control-Allow-Headers", allowedFields, "Access-Control-Max-Age", "600");
+  exchange.send(204, headers, "");
 }

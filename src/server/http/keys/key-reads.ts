@@ -3,13 +3,12 @@
  * GET and HEAD of a key.
  */
 
-import { type Context, type ExchangeCall, type Target } from "../context.ts";
+import type { Context, ExchangeCall, Target } from "../context.ts";
 import { parseMinRevision, validateTimeout } from "../exchange/header.ts";
 import { ReadQueryParser } from "../exchange/query.ts";
 import { RecordPreference } from "./accept.ts";
 import { keyIn } from "./key.ts";
-import { parseReadTerms } from "./read-options.ts";
-import { answerRead } from "./read-response.ts";
+import { answerRead, parseReadTerms } from "./read-response.ts";
 
 const queries = new ReadQueryParser();
 const preference = new RecordPreference();

@@ -1,10 +1,13 @@
 /**
  * @module
- * Keys as they stand in a path: everything after `/key/`, percent-decoded once. A key is bytes and never a file
- * path: nothing is normalised, `..` and `%2F` are bytes as any other.
+ * Keys and ranges in requests. A key is everything after `/key/`, percent-decoded once. It is bytes, not a file path:
+ * nothing is normalised, and `..` and `%2F` have no special meaning. A range is a prefix, or a start and an end.
  */
 
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
+import { compareBytes, type KeyRange } from "../../../kv/rows/keys.ts";
+import { rangeOfPrefix } from "../../../kv/transaction.ts";
+import { bad, checkedKey, type Fields } from "../../parse/fields.ts";
 import { percentDecode } from "../../parse/percent.ts";
 
 const prefix = "/key/";
@@ -23,4 +26,31 @@ export function keyIn(path: string, keyBytesMax: number): Uint8Array {
     throw new BalsaError("BAD_REQUEST", `the key has ${key.length} bytes, at most ${keyBytesMax} are allowed`);
   }
   return key;
+}
+
+/** Of queries and of JSON objects alike. */
+export const rangeParameters: readonly string[] = [
+  "prefix",
+  "prefixBase64",
+  "start",
+  "startBase64",
+  "end",
+  "endBase64",
+];
+
+export function namesRange(fields: Fields): boolean {
+  return rangeParameters.some((name) => fields.has(name));
+}
+
+/** The keys that `prefix`, or `start` (inclusive) and `end` (exclusive), name; all keys when nothing does. Throws BAD_REQUEST. */
+export function rangeIn(fields: Fields, keyBytesMax: number): KeyRange {
+  const [prefix, from, to] = [fields.bytes("prefix"), fields.bytes("start"), fields.bytes("end")];
+  for (const edge of [prefix, from, to]) if (edge !== undefined) checkedKey(edge, keyBytesMax);
+  if (prefix !== undefined) {
+    if (from !== undefined || to !== undefined) throw bad(`${fields.what} has prefix beside start or end`);
+    return rangeOfPrefix(prefix);
+  }
+  const start = from ?? new Uint8Array(0);
+  if (to !== undefined && compareBytes(to, start) < 0) throw bad(`the end in ${fields.what} lies before its start`);
+  return { from: start, to: to ?? null };
 }

@@ -8,7 +8,7 @@ import { bad, Fields } from "../../parse/fields.ts";
 import type { Level } from "../../service/reads.ts";
 import { levelParameters, parseFlag, parseLevel, parseQuery, parseRevision } from "../exchange/query.ts";
 import { decodeCursor, digestOf, type Listing } from "./cursor.ts";
-import { rangeIn, rangeParameters } from "./range.ts";
+import { rangeIn, rangeParameters } from "./key.ts";
 
 export interface ListQuery extends Listing {
   readonly level: Level;

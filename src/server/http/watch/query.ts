@@ -10,7 +10,7 @@ import { parseDurationMs } from "../../parse/duration.ts";
 import { bad, Fields } from "../../parse/fields.ts";
 import type { WatchAsk } from "../../service/watch/watcher.ts";
 import { parseFlag, parseQuery, parseRevision, type QueryParameters } from "../exchange/query.ts";
-import { namesRange, rangeIn, rangeParameters } from "../keys/range.ts";
+import { namesRange, rangeIn, rangeParameters } from "../keys/key.ts";
 
 export interface WatchQuery extends WatchAsk {
   /** Whether events carry what the key was before. */

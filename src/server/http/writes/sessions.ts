@@ -6,8 +6,8 @@
 import { randomBytes } from "node:crypto";
 import { sessionIdBytes } from "../../../kv/limits.ts";
 import type { Result } from "../../../kv/result.ts";
-import { parseNothing } from "../../parse/json-body.ts";
-import { type Context, type ExchangeCall, type Target } from "../context.ts";
+import { parseNothing } from "../../parse/json-text.ts";
+import type { Context, ExchangeCall, Target } from "../context.ts";
 import type { Exchange } from "../exchange/exchange.ts";
 import { revisionHeaders } from "../exchange/header.ts";
 import { parseQuery } from "../exchange/query.ts";

@@ -14,8 +14,8 @@ import {
 } from "../../../kv/transaction.ts";
 import { bad, Fields } from "../../parse/fields.ts";
 import { parseJsonObject } from "../../parse/json-text.ts";
+import { namesRange, rangeIn, rangeParameters } from "../keys/key.ts";
 import { pageItemsDefault } from "../keys/list-query.ts";
-import { namesRange, rangeIn, rangeParameters } from "../keys/range.ts";
 import { parseLeaseId } from "../leases/lease-id.ts";
 import type { PairLimits } from "./pairs-body.ts";
 

@@ -12,7 +12,6 @@ import type { ServiceOptions } from "../options.ts";
 import type { ServiceRequest } from "../request.ts";
 import { Credential } from "./credential.ts";
 import { forbiddenDetail } from "./forbidden.ts";
-import { OpenStreams } from "./open-streams.ts";
 import { type Grant, TokenTable } from "./token-table.ts";
 
 /** A class of operations. `data` needs the permissions of the keys that the operation names. */
@@ -239,4 +238,31 @@ function revokedCertificate(node: string): BalsaError {
 
 function wrongToken(): BalsaError {
   return new BalsaError("UNAUTHENTICATED", "the token is not known, is over, or was revoked");
+}
+
+/** The longest delay before an expired token is noticed. */
+const checkIntervalMs = 250;
+
+/** Open watches, streams and backups. They are aborted when their credentials are revoked or expire. */
+class OpenStreams {
+  /** One entry for each stream: a call may have several. */
+  readonly #streams = new Set<{ readonly call: Call }>();
+  #timer: NodeJS.Timeout | undefined;
+
+  /** Returns the function to call when the stream has ended. */
+  add(call: Call): () => void {
+    const stream = { call };
+    this.#streams.add(stream);
+    this.#timer ??= setInterval(() => this.abortInvalid(), checkIntervalMs).unref();
+    return () => {
+      this.#streams.delete(stream);
+      if (this.#streams.size > 0) return;
+      clearInterval(this.#timer);
+      this.#timer = undefined;
+    };
+  }
+
+  abortInvalid(): void {
+    for (const { call } of this.#streams) if (!call.isValid) call.request.abort();
+  }
 }

@@ -4,7 +4,7 @@
  */
 
 import { createHash } from "node:crypto";
-import { isSameSecret } from "./same-secret.ts";
+import { isSameSecret } from "./secret.ts";
 
 /** The scheme, and what follows it. Schemes are compared without case (RFC 9110, section 11.1). */
 const form = /^(bearer|basic) +([\w.~+/-]+=*) *$/i;

@@ -1,6 +1,6 @@
 /**
  * @module
- * Secrets of tokens: how they are made, and how they are known wherever they get by mistake.
+ * Token secrets: creating them, comparing them, and removing them from text.
  */
 
 import { randomBytes } from "node:crypto";
@@ -26,4 +26,12 @@ export function fieldsWithoutSecrets(fields: LogFields): LogFields {
     typeof field === "string" ? withoutSecrets(field) : field,
   ]);
   return Object.fromEntries(safe);
+}
+
+/** In a time that does not tell how much of it is the same: a proxy may send several clients' requests on one connection. */
+export function isSameSecret(one: string, other: string): boolean {
+  if (one.length !== other.length) return false;
+  let difference = 0;
+  for (let at = 0; at < one.length; at++) difference |= one.charCodeAt(at) ^ other.charCodeAt(at);
+  return difference === 0;
 }

@@ -1,11 +1,13 @@
 /**
  * @module
- * The cluster's tokens by the hashes of their secrets, as this node knows them.
+ * The cluster's tokens by the hashes of their secrets, and the principal that a token's writes carry into the log.
  */
 
-import { timingSafeEqual } from "node:crypto";
+import { createHash, timingSafeEqual } from "node:crypto";
 import type { SettingsView } from "../../../actors/ingress/settings.ts";
 import { decode } from "../../../base/cbor/codec.ts";
+import type { Idempotency, Principal } from "../../../kv/command.ts";
+import { requestHashBytes } from "../../../kv/limits.ts";
 import type { Setting } from "../../../kv/setting.ts";
 import { decodeToken, type Token } from "../../../kv/token.ts";
 import type { Credential } from "./credential.ts";
@@ -77,4 +79,26 @@ function startOf(hash: Uint8Array): string {
 
 function isOver({ endsAtMs }: Token): boolean {
   return endsAtMs !== 0 && endsAtMs <= Date.now();
+}
+
+export function principalOf({ name, index }: Grant): Principal {
+  return { token: Buffer.from(name), index };
+}
+
+/**
+ * A name of a write belongs to the token that sent it. The same Idempotency-Key of another token is another key. A session
+ * has an id that only its client knows, and a number in it that another token sends is another request.
+ */
+export function ownedBy(grant: Grant | undefined, idempotency: Idempotency): Idempotency {
+  if (grant === undefined) return idempotency;
+  const { key, requestHash, place } = idempotency;
+  if (place === undefined) return { key: hashOf(grant, key), requestHash };
+  return { key, requestHash: hashOf(grant, requestHash).subarray(0, requestHashBytes), place };
+}
+
+function hashOf({ name, index }: Grant, bytes: Uint8Array): Buffer {
+  return createHash("sha256")
+    .update(JSON.stringify([name, index]))
+    .update(bytes)
+    .digest();
 }

@@ -10,8 +10,7 @@ import type { IngressRequest, Outcome } from "../../../../src/actors/ingress/req
 import { decode, encode } from "../../../../src/base/cbor/codec.ts";
 import type { Operation } from "../../../../src/kv/command.ts";
 import { decodeToken, tokenHashBytes, tokenToWire } from "../../../../src/kv/token.ts";
-import { ownedBy, principalOf } from "../../../../src/server/service/auth/principal.ts";
-import type { Grant } from "../../../../src/server/service/auth/token-table.ts";
+import { type Grant, ownedBy, principalOf } from "../../../../src/server/service/auth/token-table.ts";
 import type { SimulatedProcess } from "../node/process.ts";
 import type { Random } from "../random.ts";
 import type { World } from "../world.ts";

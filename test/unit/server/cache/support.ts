@@ -4,10 +4,9 @@
  */
 
 import type { Effects } from "../../../../src/actors/ingress/outbox.ts";
-import type { IngressRequest } from "../../../../src/actors/ingress/request.ts";
+import type { IngressRequest, Ticket } from "../../../../src/actors/ingress/request.ts";
 import { Settings } from "../../../../src/actors/ingress/settings.ts";
 import type { IngressInput } from "../../../../src/actors/ingress/step.ts";
-import type { Ticket } from "../../../../src/actors/ingress/ticket.ts";
 import type { WireSetting } from "../../../../src/actors/protocol/store-ingress.ts";
 import { ownerOf } from "../../../../src/base/cache/owners.ts";
 import type { PortTls } from "../../../../src/base/tls/mode.ts";

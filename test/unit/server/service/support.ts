@@ -4,8 +4,7 @@
  */
 
 import { createHash } from "node:crypto";
-import type { IngressRequest, Milestones, Outcome } from "../../../../src/actors/ingress/request.ts";
-import type { Ticket } from "../../../../src/actors/ingress/ticket.ts";
+import type { IngressRequest, Milestones, Outcome, Ticket } from "../../../../src/actors/ingress/request.ts";
 import { changedSettings } from "../../../../src/actors/store/state.ts";
 import { encode } from "../../../../src/base/cbor/codec.ts";
 import type { Command, Operation } from "../../../../src/kv/command.ts";
@@ -20,7 +19,7 @@ import type { ServiceOptions } from "../../../../src/server/service/options.ts";
 import type { Level, PageSink } from "../../../../src/server/service/reads.ts";
 import type { ServiceRequest } from "../../../../src/server/service/request.ts";
 import { Service } from "../../../../src/server/service/service.ts";
-import { type ChangeEvent, type WatchSink } from "../../../../src/server/service/watch/sink.ts";
+import type { ChangeEvent, WatchSink } from "../../../../src/server/service/watch/sink.ts";
 import { ManualBackend, manualOptions } from "../../../support/server/manual-backend.ts";
 import type { Applied } from "../../../support/server/memory-view.ts";
 import { Stepper } from "../../../support/server/stepper.ts";

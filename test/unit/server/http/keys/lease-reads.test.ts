@@ -1,9 +1,8 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { ingressDefaults } from "../../../../../src/actors/ingress/limits.ts";
-import type { IngressRequest } from "../../../../../src/actors/ingress/request.ts";
+import { type IngressRequest, Ticket } from "../../../../../src/actors/ingress/request.ts";
 import { createIngress, type Ingress, type IngressInput } from "../../../../../src/actors/ingress/step.ts";
-import { Ticket } from "../../../../../src/actors/ingress/ticket.ts";
 import type { IngressToRaft } from "../../../../../src/actors/protocol/ingress-raft.ts";
 import { emptyConfiguration } from "../../../../../src/raft/types.ts";
 
