@@ -9,7 +9,7 @@ import { type Dispatcher, linearizableRead } from "./dispatcher.ts";
 import type { ServiceRequest } from "./request.ts";
 
 /** `created`: the change added a member. */
-export type OnMembers<Request> = (request: Request, body: object, created: boolean) => void;
+type OnMembers = (body: object, created: boolean) => void;
 
 export class MemberService {
   readonly #dispatcher: Dispatcher;
@@ -18,20 +18,20 @@ export class MemberService {
     this.#dispatcher = dispatcher;
   }
 
-  list<Request extends ServiceRequest>(call: Call<Request>, onDone: OnMembers<Request>): void {
+  list(call: Call, onDone: OnMembers): void {
     call.authorize({ kind: "observe" });
     this.#dispatcher.submit(call, { kind: "members" }, this.#dispatcher.timeoutMsOf(call), deliverDone, onDone);
   }
 
   /** Unless the call has its own timeout, an unreachable member is reported sooner than the change would time out. */
-  change<Request extends ServiceRequest>(call: Call<Request>, edit: MemberEdit, onDone: OnMembers<Request>): void {
+  change(call: Call, edit: MemberEdit, onDone: OnMembers): void {
     const change = call.node === "" ? edit : { ...edit, caller: call.node };
     const reachMsMax = this.#dispatcher.timeoutMsOf(call);
     const timeoutMs = call.request.timeoutMs(this.#dispatcher.options.membershipTimeoutMs);
     this.#submit(call, { kind: "changeMembers", change, reachMsMax }, timeoutMs, onDone);
   }
 
-  transfer<Request extends ServiceRequest>(call: Call<Request>, nodeId: string, onDone: OnMembers<Request>): void {
+  transfer(call: Call, nodeId: string, onDone: OnMembers): void {
     this.#submit(call, { kind: "transfer", nodeId }, this.#dispatcher.timeoutMsOf(call), onDone);
   }
 
@@ -39,12 +39,7 @@ export class MemberService {
    * What raft does with members is not judged when it is applied, as writes are. So this node knows first of every token that
    * was revoked before the request.
    */
-  #submit<Request extends ServiceRequest>(
-    call: Call<Request>,
-    submission: IngressRequest,
-    timeoutMs: number,
-    onDone: OnMembers<Request>,
-  ): void {
+  #submit(call: Call, submission: IngressRequest, timeoutMs: number, onDone: OnMembers): void {
     call.authorize({ kind: "admin" });
     const submit = (): void => this.#dispatcher.submit(call, submission, timeoutMs, deliverDone, onDone);
     if (call.grant === undefined) return submit();
@@ -55,6 +50,6 @@ export class MemberService {
   }
 }
 
-function deliverDone<Request>(request: Request, outcome: Outcome, onDone: OnMembers<Request>): void {
-  if (outcome.kind === "done") onDone(request, outcome.body, outcome.created);
+function deliverDone(_: ServiceRequest, outcome: Outcome, onDone: OnMembers): void {
+  if (outcome.kind === "done") onDone(outcome.body, outcome.created);
 }

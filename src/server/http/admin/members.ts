@@ -7,7 +7,6 @@ import type { MemberEdit } from "../../../actors/ingress/request.ts";
 import { isNodeId } from "../../../base/address/node-id.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { parseNothing } from "../../parse/json-text.ts";
-import type { OnMembers } from "../../service/members.ts";
 import type { Context, ExchangeCall, Target } from "../context.ts";
 import type { Exchange } from "../exchange/exchange.ts";
 import { validateTimeout } from "../exchange/header.ts";
@@ -18,83 +17,79 @@ import { parseJoin, parseMemberId, parseUpdate } from "./member-bodies.ts";
 export function listMembers({ service }: Context, call: ExchangeCall, { query }: Target): void {
   parseQuery(query, []);
   call.request.kind = "cluster";
-  service.members.list(call, sendOk);
+  service.members.list(call, (members) => call.request.json(200, members));
 }
 
 export function joinMember(context: Context, call: ExchangeCall, { query }: Target): void {
-  receiveChange(context, call, query, (body) => changeMember(context, call, { kind: "join", member: parseJoin(body) }));
+  changeMember(context, call, query, joinOf);
 }
 
 export function createMember(context: Context, call: ExchangeCall, { query }: Target): void {
-  receiveChange(context, call, query, (body) => {
-    const member = parseJoin(body);
-    changeMember(context, call, { kind: "join", member }, (exchange, result, created) => {
-      if (!created) return sendOk(exchange, result);
-      const headers = ["Content-Type", "application/json", "Location", `/cluster/members/${member.nodeId}`];
-      exchange.send(201, headers, JSON.stringify(result));
-    });
+  changeMember(context, call, query, joinOf, (result, created, { member }) => {
+    if (!created) return call.request.json(200, result);
+    const headers = ["Content-Type", "application/json", "Location", `/cluster/members/${member.nodeId}`];
+    call.request.send(201, headers, JSON.stringify(result));
   });
 }
 
 export function removeMember(context: Context, call: ExchangeCall, { query }: Target): void {
-  receiveChange(context, call, query, (body) => {
-    changeMember(context, call, { kind: "remove", nodeId: parseMemberId(body, "id") });
-  });
+  changeMember(context, call, query, (body) => ({ kind: "remove", nodeId: parseMemberId(body, "id") }));
 }
 
 export function deleteMember(context: Context, call: ExchangeCall, { id, query }: Target): void {
-  const nodeId = decodeMemberId(id);
-  receiveChange(context, call, query, (body) => {
-    parseNothing(body);
-    changeMember(context, call, { kind: "remove", nodeId }, (exchange) => exchange.send(204, [], ""));
-  });
+  changeMember(context, call, query, withoutBody("remove", id), () => call.request.send(204, [], ""));
 }
 
 export function promoteMember(context: Context, call: ExchangeCall, { id, query }: Target): void {
-  const nodeId = decodeMemberId(id);
-  receiveChange(context, call, query, (body) => {
-    parseNothing(body);
-    changeMember(context, call, { kind: "promote", nodeId });
-  });
+  changeMember(context, call, query, withoutBody("promote", id));
 }
 
 export function updateMember(context: Context, call: ExchangeCall, { id, query }: Target): void {
   const nodeId = decodeMemberId(id);
-  receiveChange(context, call, query, (body) => {
-    changeMember(context, call, { kind: "update", nodeId, ...parseUpdate(body) });
-  });
+  changeMember(context, call, query, (body) => ({ kind: "update", nodeId, ...parseUpdate(body) }));
 }
 
 export function transferLeadership(context: Context, call: ExchangeCall, { query }: Target): void {
-  receiveChange(context, call, query, (body) => {
+  validateChange(call.request, query);
+  context.receiveJson(call, (body) => {
     const nodeId = parseMemberId(body, "to");
     call.request.subject = `member ${JSON.stringify(nodeId)}`;
-    context.service.members.transfer(call, nodeId, sendOk);
+    context.service.members.transfer(call, nodeId, (result) => call.request.json(200, result));
   });
 }
 
-/** Validates what all changes have in common, then reads the body. */
-function receiveChange(context: Context, call: ExchangeCall, query: string, onBody: (body: Uint8Array) => void): void {
-  const exchange = call.request;
+function changeMember<Change extends MemberEdit>(
+  context: Context,
+  call: ExchangeCall,
+  query: string,
+  parse: (body: Uint8Array) => Change,
+  respond = (result: object, _created: boolean, _change: Change): void => call.request.json(200, result),
+): void {
+  validateChange(call.request, query);
+  context.receiveJson(call, (body) => {
+    const change = parse(body);
+    describeForAudit(call.request, change);
+    context.service.members.change(call, change, (result, created) => respond(result, created, change));
+  });
+}
+
+function validateChange(exchange: Exchange, query: string): void {
   parseQuery(query, []);
   exchange.kind = "cluster";
   refuseWriteName(exchange.request);
   validateTimeout(exchange.request.headers);
-  context.receiveJson(call, onBody);
 }
 
-function changeMember(
-  { service }: Context,
-  call: ExchangeCall,
-  change: MemberEdit,
-  onDone: OnMembers<Exchange> = sendOk,
-): void {
-  describeForAudit(call.request, change);
-  service.members.change(call, change, onDone);
+function joinOf(body: Uint8Array): MemberEdit & { readonly kind: "join" } {
+  return { kind: "join", member: parseJoin(body) };
 }
 
-function sendOk(exchange: Exchange, body: object): void {
-  exchange.json(200, body);
+function withoutBody(kind: "remove" | "promote", id: string): (body: Uint8Array) => MemberEdit {
+  const nodeId = decodeMemberId(id);
+  return (body) => {
+    parseNothing(body);
+    return { kind, nodeId };
+  };
 }
 
 function describeForAudit(exchange: Exchange, change: MemberEdit): void {

@@ -6,21 +6,27 @@
 import type { TokenMode } from "../../../actors/protocol/config.ts";
 import type { GuardOptions } from "../guard/guard.ts";
 
-export interface HttpOptions extends GuardOptions {
-  /** PEM: authorities of other nodes, which may show their certificates as well. */
-  readonly peerAuthorities: string;
+export interface HttpOptions extends GuardOptions, FixedOptions {
   readonly tokens: TokenMode;
   readonly keyBytesMax: number;
   readonly valueBytesMax: number;
   /** Of JSON bodies. */
   readonly bodyBytesMax: number;
-  /** Bodies of requests that are not answered yet, all connections together. */
-  readonly bodiesBytesMax: number;
   /** Request line and header fields of one request, roughly. */
   readonly headerBytesMax: number;
   readonly connectionsMax: number;
   /** Connections beyond those: each may send one request, which is refused unless it asks how the node is. */
   readonly refusedConnectionsMax: number;
+  /** Requests that take so long are logged; 0 logs none. */
+  readonly slowRequestMs: number;
+}
+
+/** The options that have a default. */
+interface FixedOptions extends Pick<GuardOptions, "tls"> {
+  /** PEM: authorities of other nodes, which may show their certificates as well. */
+  readonly peerAuthorities: string;
+  /** Bodies of requests that are not answered yet, all connections together. */
+  readonly bodiesBytesMax: number;
   /** Requests of one connection that wait behind the one being answered. */
   readonly pipelinedMax: number;
   /** Where TLS may come first: for the first byte and the handshake together. */
@@ -32,23 +38,9 @@ export interface HttpOptions extends GuardOptions {
   readonly keepAliveTimeoutMs: number;
   /** A connection on which nothing moves for so long is cut. Above the longest time a request may take. */
   readonly silenceTimeoutMs: number;
-  /** Requests that take so long are logged; 0 logs none. */
-  readonly slowRequestMs: number;
 }
 
-export const httpDefaults: Pick<
-  HttpOptions,
-  | "tls"
-  | "peerAuthorities"
-  | "bodiesBytesMax"
-  | "pipelinedMax"
-  | "handshakeTimeoutMs"
-  | "headersTimeoutMs"
-  | "requestTimeoutMs"
-  | "connectionsCheckingIntervalMs"
-  | "keepAliveTimeoutMs"
-  | "silenceTimeoutMs"
-> = {
+export const httpDefaults: FixedOptions = {
   tls: { mode: "off" },
   peerAuthorities: "",
   bodiesBytesMax: 16 * 1024 * 1024,

@@ -4,8 +4,10 @@
  */
 
 import { Slice } from "../../../base/async/time-slice.ts";
+import { assert } from "../../../base/errors/assert.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { afterRevision } from "../../../kv/rows/keys.ts";
+import { isInRange } from "../../../kv/transaction.ts";
 import type { Call } from "../auth/access.ts";
 import type { Dispatcher } from "../dispatcher.ts";
 import { StateRefusal } from "../errors.ts";
@@ -97,6 +99,7 @@ export class WatchHub {
    * that says where it begins needs no leader.
    */
   watch(call: Call, ask: WatchAsk, onWatch: OnWatch): void {
+    assert(ask.key === null || isInRange(ask.key, ask.range), "the range that is authorized contains the key");
     const minRevision = call.request.minRevision();
     const timeoutMs = this.#dispatcher.timeoutMsOf(call);
     this.#check(call, ask);
