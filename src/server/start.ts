@@ -37,7 +37,6 @@ import type { CacheMember } from "./cache/group.ts";
 import { ProgramLoads } from "./cache/program-loads.ts";
 import { authoritiesOf, hostOf, httpOptionsOf, limitsOf, serviceOptionsOf } from "./from-config.ts";
 import { HttpServer } from "./http/server.ts";
-import { fieldsWithoutSecrets, withoutSecrets } from "./service/auth/secret.ts";
 import type { Backend } from "./service/backend.ts";
 import { Service } from "./service/service.ts";
 import { certificateFamily, describeTls } from "./status/certificates.ts";
@@ -329,11 +328,11 @@ class IngressThread implements RunningActor, Backend {
   }
 
   warn(message: string, fields: LogFields): void {
-    this.#context.supervisor.log("warn", withoutSecrets(message), fieldsWithoutSecrets(fields));
+    this.#context.supervisor.log("warn", message, fields);
   }
 
   audit(message: string, fields: LogFields): void {
-    this.#context.supervisor.log("info", withoutSecrets(message), fieldsWithoutSecrets(fields));
+    this.#context.supervisor.log("info", message, fields);
   }
 
   fail(cause: unknown): void {

@@ -6,7 +6,7 @@
 import type { Rights } from "../../../kv/permission.ts";
 import { bad, checkedKey, encodeText, Fields } from "../../parse/fields.ts";
 import { parseJsonObject } from "../../parse/json-text.ts";
-import { withoutSecrets } from "../../service/auth/secret.ts";
+import { containsSecret } from "../../service/auth/secret.ts";
 
 export interface TokenAsk {
   readonly name: string;
@@ -32,7 +32,7 @@ export function parseToken(body: Uint8Array, keyBytesMax: number): TokenAsk {
   const name = fields.text("name");
   if (name === undefined) throw bad("the body has no name");
   if (!isTokenName(name)) throw bad("a token's name has 1 to 128 characters, all of them visible");
-  if (withoutSecrets(name) !== name) throw bad("the name is a token's secret: give the new token a name of its own");
+  if (containsSecret(name)) throw bad("the name is a token's secret: give the new token a name of its own");
   const [read, write] = [prefixesIn(fields, "read", keyBytesMax), prefixesIn(fields, "write", keyBytesMax)];
   const bytes = [...read, ...write].reduce((sum, prefix) => sum + prefix.length, 0);
   if (read.length + write.length > prefixesMax || bytes > prefixBytesMax)

@@ -61,7 +61,7 @@ export class AuditLog {
     // Secrets are removed first: one that is cut short would not be recognised.
     const what = withoutSecrets(`${request.method} ${path}`).slice(0, requestCharsMax);
     const about = subject === "" ? "" : ` of ${subject}`;
-    this.#output.audit(`${what}${about} ${outcome}`, { by: sender, from, ...details });
+    this.#output.audit(`${what}${withoutSecrets(about)} ${outcome}`, { by: sender, from, ...details });
   }
 }
 

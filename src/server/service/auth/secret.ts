@@ -4,28 +4,19 @@
  */
 
 import { randomBytes } from "node:crypto";
-import type { LogFields } from "../../../actors/runtime/context.ts";
 
 /** What every secret begins with, so that scanners of code and logs find one that got there. */
 const start = "balsa_";
-const form = /balsa_[\w-]{43}/g;
+const form = /balsa_[\w-]{43}/;
 
 /** 256 random bits behind `start`. */
 export function makeSecret(): string {
   return `${start}${randomBytes(32).toString("base64url")}`;
 }
 
-/** The text with what may be a secret left out: people also put one where the name of a token belongs. */
-export function withoutSecrets(text: string): string {
-  return text.includes(start) ? text.replace(form, `${start}…`) : text;
-}
-
-export function fieldsWithoutSecrets(fields: LogFields): LogFields {
-  const safe = Object.entries(fields).map(([name, field]) => [
-    name,
-    typeof field === "string" ? withoutSecrets(field) : field,
-  ]);
-  return Object.fromEntries(safe);
+/** Whether the text contains a token's secret, which users sometimes give in place of its name. */
+export function containsSecret(text: string): boolean {
+  return form.test(text);
 }
 
 /** In a time that does not tell how much of it is the same: a proxy may send several clients' requests on one connection. */
