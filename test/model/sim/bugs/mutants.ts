@@ -33,16 +33,12 @@ export interface Mutant {
 
 /** Folders below `dist/src`, and the tests that are to notice what changes in them, the quick ones first. */
 const targets = [
-  {
-    folder: "raft",
-    specs: ["raft/!(safety).test.js", "paper/*.test.js", "scenarios/*.test.js", "raft/safety.test.js"],
-  },
-  { folder: "storage/log", specs: ["storage/log/*.test.js", "actors/log/*.test.js"] },
-  { folder: "storage/watermark", specs: ["storage/watermark/*.test.js", "storage/log/*.test.js"] },
-  { folder: "storage/state", specs: ["storage/state/*.test.js", "actors/store/*.test.js"] },
-  { folder: "storage/snapshot", specs: ["storage/snapshot/*.test.js", "actors/store/*.test.js"] },
+  { folder: "raft", specs: ["unit/raft", "model/paper", "model/scenarios"] },
+  { folder: "storage/log", specs: ["unit/storage/log", "unit/actors/log", "model/properties/storage"] },
+  { folder: "storage/state", specs: ["unit/storage/state", "unit/actors/store", "model/properties/storage"] },
+  { folder: "storage/snapshot", specs: ["unit/storage/snapshot", "unit/actors/store"] },
   // Last: the others lie in it.
-  { folder: "storage", specs: ["storage/*.test.js", "storage/{watermark,snapshot,state}/*.test.js"] },
+  { folder: "storage", specs: ["unit/storage", "unit/actors/store"] },
 ] as const;
 
 const exchanges: readonly (readonly [pattern: RegExp, replacement: string])[] = [
@@ -80,7 +76,7 @@ export async function tryMutants(options: MutantOptions): Promise<number> {
   const verdicts: Verdict[] = [];
   let unexplained = 0;
   try {
-    const all = targets.flatMap(({ folder }) => mutantsOf(copy, folder));
+    const all = ["raft", "storage"].flatMap((folder) => mutantsOf(copy, folder));
     const chosen = new Random(sampleSeed, "mutants").some(all, sample);
     out(`${chosen.length} of ${all.length} mutants, drawn with --first ${sampleSeed}`);
     await refuseUnsound(copy, options);
@@ -113,7 +109,9 @@ function report(verdicts: readonly Verdict[], unexplained: number, out: MutantOp
 
 function mutantsOf(copy: AlteredCopy, folder: string): Mutant[] {
   const directory = join("dist/src", folder);
-  const files = readdirSync(join(copy.directory, directory)).filter((name) => name.endsWith(".js"));
+  const files = readdirSync(join(copy.directory, directory), { encoding: "utf8", recursive: true }).filter((name) =>
+    name.endsWith(".js"),
+  );
   return files.sort().flatMap((name) => {
     const file = join(directory, name);
     return copy
@@ -146,7 +144,7 @@ async function refuseUnsound(copy: AlteredCopy, options: MutantOptions): Promise
 }
 
 function runTests(copy: AlteredCopy, specs: readonly string[]): Promise<Ended> {
-  const patterns = specs.flatMap((spec) => ["--spec", `dist/test/${spec}`]);
+  const patterns = specs.flatMap((spec) => ["--spec", `dist/test/${spec}/**/*.test.js`]);
   const mocha = ["--no-config", "--timeout", "10000", "--bail", ...patterns];
   return copy.run("node_modules/mocha/bin/mocha.js", mocha, oneWallMsMax);
 }

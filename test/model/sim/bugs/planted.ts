@@ -31,7 +31,7 @@ const searchesMax = 2;
 /** Milliseconds that all other tests may take. */
 const othersWallMsMax = 10 * 60_000;
 /** Folders of tests that need no processes: they are quick, and whom they find need not be held against all others. */
-const quickTests = "dist/test/{raft,paper,scenarios,actors,storage,kv,codec,transport,conformance}/**/*.test.js";
+const quickTests = "dist/test/{unit,model/paper,model/scenarios,model/conformance}/**/*.test.js";
 
 export const allPlanted: readonly PlantedBug[] = [...plantedBugs, ...plantedForms, ...plantedTokens];
 
@@ -181,7 +181,15 @@ async function passOthers(copy: AlteredCopy): Promise<boolean> {
   const mocha = "node_modules/mocha/bin/mocha.js";
   const quick = ["--no-config", "--timeout", "20000", "--bail", "--spec", quickTests];
   if ((await copy.run(mocha, quick, othersWallMsMax)).code !== 0) return false;
-  const rest = ["--bail", "--spec", "dist/test/**/*.test.js", "--ignore", "dist/test/sim/**", "--ignore", quickTests];
+  const rest = [
+    "--bail",
+    "--spec",
+    "dist/test/**/*.test.js",
+    "--ignore",
+    "dist/test/model/sim/**",
+    "--ignore",
+    quickTests,
+  ];
   return (await copy.run(mocha, rest, othersWallMsMax)).code === 0;
 }
 
