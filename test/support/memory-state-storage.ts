@@ -107,6 +107,17 @@ export class MemoryStateStorage implements StateStorage {
 }
 
 function inScan(rows: readonly Row[], { from, to, order }: Scan): readonly Row[] {
-  const within = rows.filter((row) => compareBytes(row.key, from) >= 0 && compareBytes(row.key, to) < 0);
+  const within = rows.slice(lowerBound(rows, from), lowerBound(rows, to));
   return order === "asc" ? within : within.reverse();
+}
+
+/** The position of the first of the sorted `rows` whose key is not below `key`. */
+function lowerBound(rows: readonly Row[], key: Uint8Array): number {
+  let [low, high] = [0, rows.length];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (compareBytes(rows[middle]?.key ?? key, key) < 0) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }

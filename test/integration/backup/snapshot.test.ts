@@ -9,7 +9,7 @@ const putsMissed = 14_000;
 const writers = 64;
 /** Raft is told each mebibyte that the log has grown by: so some seven times. */
 const valueBytes = 500;
-const flags = ["--snapshot-log-bytes", "200000"];
+const flags = ["--snapshot-log-bytes", "500000"];
 
 function valueOf(number: number): string {
   return `value ${number} `.padEnd(valueBytes, "-");

@@ -4,27 +4,30 @@
  */
 
 import { expect } from "chai";
-import { afterEach, beforeEach, describe, it } from "mocha";
+import { after, afterEach, before, beforeEach, describe, it } from "mocha";
 import { StoreCache } from "../../../src/client/cache/index.ts";
 import { BalsaClient, type Cluster, startCluster, textOf } from "../../../src/cluster/index.ts";
 import { problem, startFakeNode } from "../../support/client/fake-node.ts";
 import { until } from "../../support/until.ts";
 
 describe("a cache in front of the store", function () {
-  this.timeout(60_000); // Each starts a node, and one starts it twice.
+  this.timeout(60_000);
 
   let cluster: Cluster;
   let cache: StoreCache<string>;
 
-  beforeEach(async () => {
+  before(async () => {
     cluster = await startCluster({ nodes: 1 });
+  });
+
+  beforeEach(async () => {
+    await cluster.client.deleteRange({ prefix: "p/" });
     cache = cacheOf(cluster.client);
   });
 
-  afterEach(async () => {
-    cache.close();
-    await cluster.close();
-  });
+  afterEach(() => cache.close());
+
+  after(() => cluster.close());
 
   function cacheOf(client: BalsaClient): StoreCache<string> {
     return new StoreCache({ client, prefix: "p/", parse: textOf });

@@ -1,7 +1,7 @@
 import { IncomingMessage } from "node:http";
 import { Socket } from "node:net";
 import { expect } from "chai";
-import { afterEach, it } from "mocha";
+import { afterEach, beforeEach, it } from "mocha";
 import type { Propose } from "../../../../src/actors/protocol/ingress-raft.ts";
 import { SlowRequests } from "../../../../src/server/http/exchange/slow-requests.ts";
 import { fakeClocks } from "../../../support/fake-clock.ts";
@@ -84,8 +84,13 @@ describeEachWay("http: slow requests", () => {
 });
 
 describeEachWay("http: very many slow requests", () => {
-  const lines: string[] = [];
-  const slow = new SlowRequests(10, (message) => lines.push(message));
+  let lines: string[];
+  let slow: SlowRequests;
+
+  beforeEach(() => {
+    lines = [];
+    slow = new SlowRequests(10, (message) => lines.push(message));
+  });
 
   function answer(count: number, nowMs: number): void {
     for (let at = 0; at < count; at++) {
@@ -119,6 +124,7 @@ describeEachWay("http: very many slow requests", () => {
   });
 
   it("show no more of a target than its beginning", () => {
+    answer(1, 5_000);
     expect(lines[0]).to.have.length.below(260);
   });
 });
