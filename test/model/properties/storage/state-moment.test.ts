@@ -9,9 +9,9 @@ import { isReadOnly } from "../../../../src/kv/transaction.ts";
 import { LevelRowMoment } from "../../../../src/storage/state/level-row-view.ts";
 import { LevelStateStorage, openStateDatabase } from "../../../../src/storage/state/level-state-storage.ts";
 import { RowStateMoment } from "../../../../src/storage/state/read/row-read-view.ts";
-import { cuts, entries, range, reading } from "../../kv/commands.ts";
-import { within, words } from "../../kv/model.ts";
-import { plain } from "../../kv/plain.ts";
+import { cuts, entries, range, reading } from "../../../unit/kv/commands.ts";
+import { within, words } from "../../../unit/kv/model.ts";
+import { plain } from "../../../unit/kv/plain.ts";
 import {
   allChanges,
   CountedMoment,
@@ -24,8 +24,8 @@ import {
   openMemory,
   recordOf,
   wanted,
-} from "./moments.ts";
-import { apply, bytes, cleansUp, cleanUp, put, temporaryDirectory } from "./support.ts";
+} from "../../../unit/storage/state/moments.ts";
+import { apply, bytes, cleansUp, cleanUp, put, temporaryDirectory } from "../../../unit/storage/state/support.ts";
 
 for (const [name, open] of [
   ["memory", openMemory],

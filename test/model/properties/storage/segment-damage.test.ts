@@ -5,9 +5,17 @@ import { DurableLog } from "../../../../src/storage/log/durable-log.ts";
 import type { LogContents } from "../../../../src/storage/log/log-storage.ts";
 import { SegmentLog } from "../../../../src/storage/log/segments/segment-log.ts";
 import { startProcessTimer, Watermark } from "../../../../src/storage/log/watermark/watermark.ts";
-import { append, appendsOf, command, commands, rejection, snapshotAt, texts } from "./fixtures.ts";
-import { MemoryLogFiles } from "./memory-log-files.ts";
-import { identity, MemorySlotFile } from "./watermark/fixtures.ts";
+import {
+  append,
+  appendsOf,
+  command,
+  commands,
+  rejection,
+  snapshotAt,
+  texts,
+} from "../../../unit/storage/log/fixtures.ts";
+import { MemoryLogFiles } from "../../../unit/storage/log/memory-log-files.ts";
+import { identity, MemorySlotFile } from "../../../unit/storage/log/watermark/fixtures.ts";
 
 /** Each segment holds a few writes. */
 const sizes = { firstBytes: 740, bytesMax: 740 };

@@ -7,8 +7,8 @@ import { DiskLogFiles } from "../../../../src/storage/log/disk-log-files.ts";
 import type { LogFiles } from "../../../../src/storage/log/log-files.ts";
 import type { LogHead, LogOperation } from "../../../../src/storage/log/log-storage.ts";
 import { SegmentLog } from "../../../../src/storage/log/segments/segment-log.ts";
-import { command, makeTemporaryDirectory, removeDirectory, snapshotAt } from "./fixtures.ts";
-import { MemoryLogFiles } from "./memory-log-files.ts";
+import { command, makeTemporaryDirectory, removeDirectory, snapshotAt } from "../../../unit/storage/log/fixtures.ts";
+import { MemoryLogFiles } from "../../../unit/storage/log/memory-log-files.ts";
 
 /** So that a log of a few entries has several segments. */
 const sizes = { firstBytes: 300, bytesMax: 50_000 };
