@@ -72,7 +72,7 @@ export class TestKeeper implements StateKeeper {
 }
 
 export function bytes(text: string): Uint8Array {
-  return new TextEncoder().encode(text);
+  return new Uint8Array(Buffer.from(text));
 }
 
 let sequence = 0;
