@@ -211,12 +211,12 @@ describe("safety under random faults (Figure 3)", () => {
     for (const count of ["elections", "truncations", "applied", "reads", "installs"] as const) {
       expect(totalOf(runs, count), count).to.be.greaterThan(seeds / 20);
     }
-  }).timeout(20_000);
+  });
 
   it(`holds over ${seeds} seeds while members come and go`, () => {
     const runs = runAll({ membership: true });
     for (const count of ["elections", "truncations", "changes", "joint", "installs"] as const) {
       expect(totalOf(runs, count), count).to.be.greaterThan(seeds / 20);
     }
-  }).timeout(20_000);
+  });
 });

@@ -33,7 +33,7 @@ export interface Mutant {
 
 /** Folders below `dist/src`, and the tests that are to notice what changes in them, the quick ones first. */
 const targets = [
-  { folder: "raft", specs: ["unit/raft", "model/paper", "model/scenarios"] },
+  { folder: "raft", specs: ["unit/raft", "model/paper", "model/scenarios", "model/properties/raft"] },
   { folder: "storage/log", specs: ["unit/storage/log", "unit/actors/log", "model/properties/storage"] },
   { folder: "storage/state", specs: ["unit/storage/state", "unit/actors/store", "model/properties/storage"] },
   { folder: "storage/snapshot", specs: ["unit/storage/snapshot", "unit/actors/store"] },

@@ -10,6 +10,22 @@ import { step } from "../../../../src/raft/step.ts";
 import { CoreCluster } from "../../../support/core-cluster.ts";
 import { memberOf } from "../../../support/core-node.ts";
 
+/** A deep copy that keeps shared references, like `structuredClone`, but several times faster. Bytes are not copied. */
+function cloneOf<T>(value: T, copies = new Map<unknown, unknown>()): T {
+  if (typeof value !== "object" || value === null || value instanceof Uint8Array) return value;
+  if (!copies.has(value)) copies.set(value, copyOf(value, copies));
+  return copies.get(value) as T;
+}
+
+function copyOf(value: object, copies: Map<unknown, unknown>): object {
+  if (Array.isArray(value)) return value.map((item: unknown) => cloneOf(item, copies));
+  if (value instanceof Map) return new Map([...value].map(([key, item]) => [key, cloneOf<unknown>(item, copies)]));
+  if (Object.getPrototypeOf(value) !== Object.prototype) return structuredClone(value);
+  const copy: Record<string, unknown> = { ...value };
+  for (const name in copy) copy[name] = cloneOf(copy[name], copies);
+  return copy;
+}
+
 /** Led by `a`, which has told all others of everything. */
 function settled(): CoreCluster {
   const cluster = new CoreCluster(["a", "b", "c"]);
@@ -34,7 +50,7 @@ function routineOf(cluster: CoreCluster, happen: () => void): string[] {
 
 /** What a message makes a node do at once, were it to come between two turns; null when it is none that may be left. */
 function followsFrom(state: RaftState, message: Message): Partial<Effects> | null {
-  const between = structuredClone(state);
+  const between = cloneOf(state);
   collect(between);
   if (!isRoutine(between, message)) return null;
   step(between, { kind: "receive", message });
@@ -75,7 +91,7 @@ function disturb(seed: number, onMessage: (state: RaftState, message: Message) =
 
 /** The same of a write of its own log. */
 function followsFromWrite(state: RaftState): Partial<Effects> | null {
-  const between = structuredClone(state);
+  const between = cloneOf(state);
   collect(between);
   const write = between.writes.pending[0];
   if (write === undefined || !isRoutineWrite(between, write.lastIndex)) return null;
