@@ -3,12 +3,12 @@
  * The invariants of Figure 3, and those of durability and reads, held against every node after every step.
  */
 
-import type { Effects } from "../../../src/raft/effect.ts";
-import { termAt } from "../../../src/raft/log/term-runs.ts";
-import type { Message } from "../../../src/raft/message.ts";
-import type { Configuration, Entry } from "../../../src/raft/types.ts";
-import type { CoreCluster } from "../../support/core-cluster.ts";
-import type { CoreNode } from "../../support/core-node.ts";
+import type { Effects } from "../../../../src/raft/effect.ts";
+import { termAt } from "../../../../src/raft/log/term-runs.ts";
+import type { Message } from "../../../../src/raft/message.ts";
+import type { Configuration, Entry } from "../../../../src/raft/types.ts";
+import type { CoreCluster } from "../../../support/core-cluster.ts";
+import type { CoreNode } from "../../../support/core-node.ts";
 
 export interface Counts {
   elections: number;

@@ -1,10 +1,10 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { createRandom, drawBelow, type RandomState } from "../../../src/raft/random.ts";
-import { bootstrap } from "../../../src/raft/start.ts";
-import { type ConfigurationStep, emptyConfiguration } from "../../../src/raft/types.ts";
-import { CoreCluster } from "../../support/core-cluster.ts";
-import { type CoreNode, configurationOf, memberOf } from "../../support/core-node.ts";
+import { createRandom, drawBelow, type RandomState } from "../../../../src/raft/random.ts";
+import { bootstrap } from "../../../../src/raft/start.ts";
+import { type ConfigurationStep, emptyConfiguration } from "../../../../src/raft/types.ts";
+import { CoreCluster } from "../../../support/core-cluster.ts";
+import { type CoreNode, configurationOf, memberOf } from "../../../support/core-node.ts";
 import { SafetyChecker } from "./safety-checker.ts";
 
 const seeds = 300;
