@@ -20,7 +20,7 @@ async function directoryOf(owner: string, hasSnapshot = false): Promise<string> 
   await node.client.put("owner", owner);
   if (hasSnapshot) {
     await until("a snapshot is made", async () => {
-      await node.client.put("filler", "x".repeat(4096));
+      await node.client.put("filler", "x".repeat(400_000));
       return (await snapshotsIn(data))[0];
     });
   }
