@@ -39,6 +39,7 @@ describe("members of real clusters", function () {
     nodes = cluster.nodes as typeof nodes;
     await nodes[0].start("--bootstrap");
     await Promise.all([nodes[1].start("--join", nodes[0].url), nodes[2].start("--join", nodes[0].url)]);
+    await fetch(`${nodes[0].url}/key/kept`, { method: "PUT", body: "by the others" });
   });
 
   after(async () => {
@@ -104,7 +105,6 @@ describe("members of real clusters", function () {
 
   it("are refused with a wiped directory until one command has replaced them", async () => {
     const [first, , third] = nodes;
-    await fetch(`${first.url}/key/kept`, { method: "PUT", body: "by the others" });
     await third.end("SIGKILL");
     await rm(third.addresses.data, { recursive: true });
     const refused = await failureOf(third.start("--join", first.url, "--no-heal"));

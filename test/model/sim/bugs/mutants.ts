@@ -36,7 +36,7 @@ const targets = [
   { folder: "raft", specs: ["unit/raft", "model/paper", "model/scenarios", "model/properties/raft"] },
   { folder: "storage/log", specs: ["unit/storage/log", "unit/actors/log", "model/properties/storage"] },
   { folder: "storage/state", specs: ["unit/storage/state", "unit/actors/store", "model/properties/storage"] },
-  { folder: "storage/snapshot", specs: ["unit/storage/snapshot", "unit/actors/store"] },
+  { folder: "storage/snapshot", specs: ["unit/storage/snapshot", "unit/actors/store", "model/properties/storage"] },
   // Last: the others lie in it.
   { folder: "storage", specs: ["unit/storage", "unit/actors/store"] },
 ] as const;
