@@ -1,8 +1,8 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import type { RaftOptions } from "../../../src/raft/options.ts";
-import { CoreCluster } from "../../support/core-cluster.ts";
-import { type CoreNode, noneCommitted } from "../../support/core-node.ts";
+import type { RaftOptions } from "../../../../src/raft/options.ts";
+import { CoreCluster } from "../../../support/core-cluster.ts";
+import { type CoreNode, noneCommitted } from "../../../support/core-node.ts";
 
 const seeds = 200;
 /** No whole election timeout is longer. */

@@ -15,8 +15,16 @@ import { SnapshotDirectory } from "../../../../src/storage/snapshot/snapshot-dir
 import { SnapshotStoppedError, writeSnapshot } from "../../../../src/storage/snapshot/write-snapshot.ts";
 import { verifyState } from "../../../../src/storage/state/verify/verify.ts";
 import { MemoryStateStorage } from "../../../support/memory-state-storage.ts";
-import { entries } from "../../kv/commands.ts";
-import { apply, cleansUp, configurationEntry, del, metadataOf, put, temporaryDirectory } from "../state/support.ts";
+import { entries } from "../../../unit/kv/commands.ts";
+import {
+  apply,
+  cleansUp,
+  configurationEntry,
+  del,
+  metadataOf,
+  put,
+  temporaryDirectory,
+} from "../../../unit/storage/state/support.ts";
 
 interface Made {
   readonly directory: SnapshotDirectory;

@@ -6,9 +6,9 @@ import { type MachineLimits, machineLimits, sessionNumberMax, sessionNumbersMax 
 import type { MachineEntry } from "../../../../src/kv/machine/machine.ts";
 import { rowPrefixes } from "../../../../src/kv/rows/keys.ts";
 import { RecordFormatError } from "../../../../src/kv/rows/record.ts";
-import { Model } from "../model.ts";
-import { plain } from "../plain.ts";
-import { bytes, command, origin, put, Rows } from "../support.ts";
+import { Model } from "../../../unit/kv/model.ts";
+import { plain } from "../../../unit/kv/plain.ts";
+import { bytes, command, origin, put, Rows } from "../../../unit/kv/support.ts";
 
 const tenMinutes = 600_000;
 let sequence = 0;
