@@ -190,11 +190,11 @@ describe("the client of three nodes", () => {
     const before = (await client.listPage({ prefix: "" })).revision;
     const twice = { then: [{ put: { key: "x", value: "1" } }, { delete: { prefix: "" } }] };
     for (const call of [
-      client.txn(twice),
-      client.put("x", "1", { ttlMs: 1 }),
-      client.get("x", { revision: 10 ** 9 }),
+      () => client.txn(twice),
+      () => client.put("x", "1", { ttlMs: 1 }),
+      () => client.get("x", { revision: 10 ** 9 }),
     ]) {
-      expect(await failureOf(call))
+      expect(await failureOf(call()))
         .to.be.instanceOf(BalsaError)
         .and.include({ code: "BAD_REQUEST" });
     }
