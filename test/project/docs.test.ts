@@ -140,7 +140,7 @@ describe("docs/architecture/reads-and-writes.md", () => {
     expect(named).to.have.length.above(20);
     for (const name of named) {
       const [owner = "", method = ""] = name.slice(1, -1).split(".");
-      const declared = method === "" ? `export function\\*? ${owner}\\b` : `^  ${method}\\(`;
+      const declared = method === "" ? `^(?:export )?function\\*? ${owner}\\b` : `^  ${method}\\(`;
       expect(code, name).to.match(new RegExp(declared, "m"));
       if (method !== "") expect(code, name).to.match(new RegExp(`class ${owner}\\b`));
     }
