@@ -19,7 +19,7 @@ const paths = args.filter(isTestPath);
 const forMocha = args.filter((argument) => !isTestPath(argument) && argument !== "--reverse");
 const files = (paths.length === 0 ? ["test"] : paths).flatMap(testsIn).sort((a, b) => rankOf(a) - rankOf(b));
 const mocha = createRequire(import.meta.url).resolve("mocha/bin/mocha.js");
-// Tests with real nodes mostly wait for timers, so one more process than there are cores keeps these busy.
+// Tests with real nodes mostly wait for timers, so one extra process keeps the cores busy.
 const jobs = Math.min(availableParallelism() + 1, 8);
 const parallel = files.length > 1 && !args.includes("--no-parallel") ? ["--parallel", "--jobs", `${jobs}`] : [];
 

@@ -1,6 +1,6 @@
 /**
  * @module
- * The entry of a thread of the pool: its jobs are the functions exported here.
+ * The entry of a pool thread. Its jobs are the functions exported here.
  */
 
 export { inflateBlock, inspectSnapshot } from "../src/storage/snapshot/job.ts";

@@ -1,7 +1,7 @@
 /**
  * @module
- * The bench against another build: three nodes of each run at once, so that two builds are told apart which two runs of the
- * bench would not tell apart (`slices.ts`).
+ * Benchmarks this build against another. Both clusters run at once and take the load alternately (`slices.ts`), which
+ * shows differences that two separate runs would hide.
  */
 
 import { cpus } from "node:os";
@@ -21,7 +21,7 @@ import { valueBytes } from "./target.ts";
 
 const root = fileURLToPath(new URL("../../../", import.meta.url));
 
-/** Prints the comparison. False when requests failed, or the median of a ratio of rates is below what is asked for. */
+/** Prints the comparison. Returns false if requests failed, or a median throughput ratio is below `--at-least`. */
 export async function benchAgainst(options: AgainstOptions): Promise<boolean> {
   process.stderr.write(`${await describeMachine()}\n`);
   const load = new MachineLoad();

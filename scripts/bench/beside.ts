@@ -1,8 +1,8 @@
 /**
  * @module
- * The bench beside yardsticks: three nodes and the load generator on this machine, a bare `node:http` server and etcd
- * beside them, all in turn, several rounds. Machines change their speed from second to second, so each figure is set
- * against the yardstick that was measured right beside it, and only these ratios count. It fails nothing.
+ * Benchmarks three nodes against two baselines on the same machine: a bare `node:http` server and etcd. A machine's
+ * speed varies from second to second, so each figure is divided by the baseline measured right next to it, and only
+ * these ratios count. No result makes the run fail.
  */
 
 import { readFileSync } from "node:fs";
@@ -40,10 +40,10 @@ interface Targets {
   readonly ours: readonly Target[];
 }
 
-/** One measurement, with how often a second the yardsticks answered right before and after. */
+/** One measurement, with the throughput of the baselines right before and after it. */
 interface Compared extends Measurement {
   readonly helloPerSecond: number;
-  /** Beside puts, when etcd is there. */
+  /** Measured only for puts, and only if etcd is installed. */
   readonly etcdPerSecond: number | null;
 }
 
@@ -55,7 +55,7 @@ export async function benchBeside(): Promise<void> {
   process.stdout.write(doubt === "" ? text : `${text}  ${doubt}\n`);
 }
 
-/** Gives the report, once everything that it started has ended. */
+/** Returns the report after all its processes have exited. */
 async function measureBeside(say: Say): Promise<string> {
   const stage = new Stage(undefined, say);
   const hello = await startHello();
@@ -84,7 +84,7 @@ async function measureBeside(say: Say): Promise<string> {
 }
 
 function targetsOf(hello: string, leader: string, follower: string, etcd: string | undefined): Targets {
-  // Sixteen characters of base64 are twelve bytes, whichever they are: the number makes the key unique.
+  // Any sixteen base64 characters decode to twelve bytes. The number makes the key unique.
   const body = JSON.stringify({ key: "bench/@", value: Buffer.from(value).toString("base64") }).replace(
     "bench/",
     "Bnch",
@@ -97,7 +97,7 @@ function targetsOf(hello: string, leader: string, follower: string, etcd: string
   };
 }
 
-/** By target, one a round. */
+/** Returns one measurement per round for each target. */
 async function measureAll(
   tool: LoadTool,
   { hello, etcd, ours }: Targets,
@@ -165,12 +165,12 @@ function report(targets: readonly Target[], results: ReadonlyMap<string, readonl
   return `${renderTable(rows)}${notes.join("\n")}\n`;
 }
 
-/** The median of the ratios, with the least and the most. */
+/** The median of the ratios, with their minimum and maximum. */
 function spreadOf(ratios: readonly number[]): string {
   return `${median(ratios).toFixed(2)} (${Math.min(...ratios).toFixed(2)}–${Math.max(...ratios).toFixed(2)})`;
 }
 
-/** As Linux tells it; elsewhere it is not known. */
+/** Resident memory, on Linux only. */
 function memoryOf(nodes: readonly StagedNode[]): string {
   try {
     const kibibytes = nodes.map(

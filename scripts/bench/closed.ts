@@ -12,7 +12,7 @@ import { Stage } from "../stage/stage.ts";
 import { type Comparison, renderComparison } from "./comparison.ts";
 import { compare, openSide, type Side, sideOf } from "./slices.ts";
 
-/** Each slice begins with 64 handshakes, which programs that keep their connections do not pay again and again. */
+/** Long slices: each starts with 64 TLS handshakes, which programs with persistent connections do only once. */
 const sliceSeconds = 5;
 
 /** Prints the comparison. False when requests failed. */
@@ -36,7 +36,7 @@ async function measureClosed(pairs: number, say: Say): Promise<Comparison> {
   }
 }
 
-/** Its nodes take plain requests as well, by which it is looked at. */
+/** The secured cluster. Its nodes also accept plain HTTP, which the script uses to inspect them. */
 async function closedSide(stage: Stage): Promise<Side> {
   const cluster = await DoorsCluster.place(stage, "closed");
   await cluster.startAll("both", "accepted");

@@ -1,6 +1,6 @@
 /**
  * @module
- * What slices of two builds, measured in pairs, say of one against the other.
+ * Compares two builds from pairs of short measurements (slices).
  */
 
 import type { Measurement } from "../stage/load/scenario.ts";
@@ -8,7 +8,7 @@ import { formatCount, median, renderTable } from "../stage/table.ts";
 import { formatSpread, spreadOf } from "./spread.ts";
 
 export interface Slice extends Measurement {
-  /** Of each node, the leader first, during the slice; NaN where the system does not tell. */
+  /** CPU time of each node during the slice, leader first. NaN if the system does not report it. */
   readonly processorMs: readonly number[];
 }
 
@@ -20,13 +20,13 @@ export interface ComparedSlices {
 
 export interface Comparison {
   readonly text: string;
-  /** Whether nothing failed, and the median of each ratio of rates is at least what was asked for. */
+  /** True if no request failed and each median throughput ratio reaches the required minimum. */
   readonly holds: boolean;
 }
 
 export function renderComparison(compared: readonly ComparedSlices[], atLeast: number | undefined): Comparison {
   const rates = [["", "this, a second", "the other", "ratio", "half of the pairs", "p99 ms", "", "failed", ""]];
-  const times = [["processor time an answer, µs", "leader", "followers", "all", "ratio"]];
+  const times = [["CPU time per response, µs", "leader", "followers", "all", "ratio"]];
   const tooLow: string[] = [];
   let failed = 0;
   for (const { name, pairs } of compared) {
@@ -74,7 +74,7 @@ function timeCells(slices: readonly Slice[]): readonly string[] {
   return [written(leader), followers.map(written).join(", "), written(all)];
 }
 
-/** Processor time an answer: of each node, and of all together. */
+/** CPU time per response, for each node and in total. */
 function microseconds(slices: readonly Slice[]): { readonly nodes: readonly number[]; readonly all: number } {
   const answered = slices.reduce((sum, slice) => sum + slice.answered, 0);
   const nodes = (slices[0]?.processorMs ?? []).map(

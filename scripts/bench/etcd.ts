@@ -14,13 +14,13 @@ const members = 3;
 const healthyMsMax = 20_000;
 
 export interface EtcdCluster {
-  /** `http://host:port` of the member that leads. */
+  /** The leader's `http://host:port`. */
   readonly leader: string;
   readonly version: string;
   stop(): Promise<void>;
 }
 
-/** Null when etcd is not on the path. Throws when it is and does not become healthy. */
+/** Null if etcd is not on the PATH. Throws if it does not become healthy. */
 export async function startEtcd(directory: string): Promise<EtcdCluster | null> {
   const version = await run("etcd", ["--version"]).catch(() => null);
   if (version === null) return null;

@@ -1,7 +1,6 @@
 /**
  * @module
- * `npm run bench -- --growth`: what a put costs when there is more of something: larger values, more nodes, keys,
- * connections or watches.
+ * `npm run bench -- --growth`: how the cost of a put scales with value size, nodes, keys, connections and watches.
  */
 
 import { autocannonTool } from "../stage/load/autocannon.ts";
@@ -16,7 +15,7 @@ import { prefill, putWarmUpSeconds, valueBytes, warmUpSeconds } from "./target.t
 
 const measuredSeconds = 5;
 
-/** What a put meets. */
+/** The conditions under which puts are measured. */
 interface Setting {
   readonly nodes: number;
   readonly keys: number;
@@ -27,7 +26,7 @@ interface Setting {
 
 const usual: Setting = { nodes: 3, keys: cycleKeys, watches: 0, connections: 64, bytes: valueBytes };
 
-/** One after the other, in place of the usual one. Each is measured on a cluster that is new unless it differs in the load alone. */
+/** Each value replaces the usual one for one measurement. That runs on a new cluster, unless only the load differs. */
 const more: Readonly<Record<keyof Setting, readonly number[]>> = {
   bytes: [4_096, 65_536],
   connections: [1, 16, 256],
@@ -45,7 +44,7 @@ const names: Readonly<Record<keyof Setting, string>> = {
 };
 
 interface Cost extends Measurement {
-  /** Of all nodes, for each answer. */
+  /** CPU time of all nodes per response. */
   readonly processorUs: number;
 }
 
@@ -90,7 +89,7 @@ async function measureAll(say: Say): Promise<{ readonly rows: string[][]; readon
   }
 }
 
-/** A cluster with what the setting has of keys and watches. */
+/** A cluster with the keys and watches that the conditions specify. */
 class Loaded {
   readonly #nodes: readonly StagedNode[];
   readonly #tool: LoadTool;

@@ -1,6 +1,6 @@
 /**
  * @module
- * `npm run bench`: how fast three nodes are, beside yardsticks or against another build of them.
+ * `npm run bench`: measures three nodes against baselines or against another build.
  */
 
 import { messageOf } from "../../src/base/errors/caught.ts";
@@ -10,7 +10,7 @@ import { benchClosed } from "./closed.ts";
 import { benchGrowth } from "./growth.ts";
 import { parseOptions, usage } from "./options.ts";
 
-/** Gives the exit code: 1 when less was measured than was asked for, 2 when the command line is wrong. */
+/** Returns the exit code: 1 if requests failed or a ratio is too low, 2 for a usage error. */
 async function bench(args: readonly string[]): Promise<number> {
   if (args.includes("--help") || args.includes("-h")) {
     process.stdout.write(usage);

@@ -1,6 +1,6 @@
 /**
  * @module
- * What the bench is told on its command line.
+ * Parses the benchmark's command line.
  */
 
 import { parseArgs } from "node:util";
@@ -16,7 +16,7 @@ npm run bench -- --growth               what a put costs with more of something:
 `;
 
 const pairsDefault = 24;
-/** Of longer slices. */
+/** Fewer, because these slices are longer. */
 const closedPairsDefault = 6;
 const pairsMax = 1_000;
 
@@ -25,7 +25,7 @@ export interface AgainstOptions {
   readonly against: string;
   readonly all: boolean;
   readonly pairs: number;
-  /** Which ratio of rates is enough; undefined: any. */
+  /** The lowest acceptable throughput ratio; undefined accepts any. */
   readonly atLeast: number | undefined;
 }
 

@@ -1,7 +1,6 @@
 /**
  * @module
- * Slices of the same load for one cluster and another in turn. What the machine does meanwhile, faster or slower by the
- * minute, meets both.
+ * Alternates short slices of the same load between two clusters, so that changes in the machine's speed affect both.
  */
 
 import { sleep } from "../../src/base/async/timer.ts";
@@ -13,7 +12,7 @@ import type { ComparedSlices, Slice } from "./comparison.ts";
 import { isPut, prefill, type Target, targetsAt, warmUpOf } from "./target.ts";
 
 export const sliceSeconds = 1;
-/** After each slice the nodes are looked at so often, until they take little of a processor, for so long at most. */
+/** After each slice, the nodes' CPU use is polled at this interval until it is low, for at most `settleMsMax`. */
 const settleMs = 200;
 const settleMsMax = 3_000;
 const quietShareMax = 0.3;
@@ -73,7 +72,10 @@ class Comparing {
     this.#theirs = theirs;
   }
 
-  /** So many pairs of slices, this build's first. Throws when a leader has changed meanwhile: the figures are not comparable. */
+  /**
+   * Measures `count` pairs, each listed with this build first. Throws if a leader changed, because the figures are then
+   * not comparable.
+   */
   async measure(target: number, count: number): Promise<readonly (readonly [Slice, Slice])[]> {
     const { name = "" } = this.#ours.targets[target] ?? {};
     this.#say(`warming up: ${name}`);
@@ -85,7 +87,7 @@ class Comparing {
     const pairs: (readonly [Slice, Slice])[] = [];
     for (let pair = 1; pair <= count; pair++) {
       if (pair % saidEveryPairs === 1) this.#say(`measuring: ${name}, pair ${pair} of ${count}`);
-      // Each goes first in every second pair: neither always comes right after the other.
+      // Alternate the order, so that neither build always runs right after the other.
       const isOursFirst = pair % 2 === 1;
       const [first, second] = isOursFirst ? [this.#ours, this.#theirs] : [this.#theirs, this.#ours];
       const slices = [await this.#slice(first, target, pair), await this.#slice(second, target, pair)] as const;
@@ -97,7 +99,9 @@ class Comparing {
     return pairs;
   }
 
-  /** What is left to be done when the load has ended is in its processor time, and not in the next slice. */
+  /**
+   * Waits for background work after the load, so that it counts towards this slice's CPU time and not the next one's.
+   */
   async #slice({ nodes, targets }: Side, target: number, run: number): Promise<Slice> {
     const scenario = targets[target]?.scenario;
     if (scenario === undefined) throw new Error(`there is no scenario ${target}`);

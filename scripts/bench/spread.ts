@@ -1,6 +1,6 @@
 /**
  * @module
- * What many measurements of one ratio say together, without assuming how they are distributed.
+ * Nonparametric statistics for repeated measurements of one ratio.
  */
 
 import { median } from "../stage/table.ts";
@@ -13,15 +13,17 @@ export interface Interval {
 
 export interface Spread {
   readonly median: number;
-  /** Where the true median lies, wrong in at most one case of twenty; of five values or fewer the least and the most, which are wrong more often. */
+  /**
+   * The 95 % confidence interval of the median. For five values or fewer it is their range, which has less confidence.
+   */
   readonly medianWithin: Interval;
-  /** The middle half of the values. */
+  /** The interquartile range. */
   readonly middleHalf: Interval;
 }
 
 const wrongMax = 0.05;
 
-/** NaN throughout of nothing. At most a thousand values: of more the chances are too small for numbers. */
+/** All NaN for an empty list. Accepts at most 1 000 values; with more, the probabilities underflow. */
 export function spreadOf(values: readonly number[]): Spread {
   const sorted = [...values].sort((a, b) => a - b);
   const left = leftOut(sorted.length);
@@ -32,14 +34,14 @@ export function spreadOf(values: readonly number[]): Spread {
   };
 }
 
-/** `1.02 (0.98–1.05)`: the median, and where it surely lies. */
+/** `1.02 (0.98–1.05)`: the median and its confidence interval. */
 export function formatSpread({ median: middle, medianWithin: { from, to } }: Spread): string {
   return `${middle.toFixed(2)} (${from.toFixed(2)}–${to.toFixed(2)})`;
 }
 
 /**
- * How many of the least and of the most of `count` values may be left out for the others to hold the median. Each value
- * lies below it as a coin falls: the interval misses it when so few of the tosses, or fewer, fall on one side.
+ * How many of `count` sorted values can be trimmed from each end so that the rest is a confidence interval of the
+ * median. Each value is below the median with probability 1/2, so this follows from the binomial distribution.
  */
 function leftOut(count: number): number {
   let exactly = 0.5 ** count;
@@ -51,7 +53,7 @@ function leftOut(count: number): number {
   }
 }
 
-/** Between two values, in proportion. */
+/** Interpolates linearly between two values. */
 function quantile(sorted: readonly number[], share: number): number {
   const place = (sorted.length - 1) * share;
   const [below, above] = [sorted[Math.floor(place)] ?? Number.NaN, sorted[Math.ceil(place)] ?? Number.NaN];

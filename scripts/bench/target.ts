@@ -1,6 +1,6 @@
 /**
  * @module
- * What is measured of three nodes, and what they are given before.
+ * The scenarios that are measured on three nodes, and the keys that are loaded first.
  */
 
 import { cycleKeys, type Scenario } from "../stage/load/scenario.ts";
@@ -8,16 +8,19 @@ import { formatCount } from "../stage/table.ts";
 
 export const valueBytes = 256;
 export const value: string = "v".repeat(valueBytes);
-/** Before a scenario is first measured: code that is not compiled yet would be measured instead. */
+/** Warm-up before a scenario's first measurement, so that the JIT has compiled its code. */
 export const warmUpSeconds = 3;
-/** A put runs through every thread of three nodes. */
+/** Longer, because a put runs through every thread of three nodes. */
 export const putWarmUpSeconds = 10;
 const prefillBatch = 2_500;
 
 export interface Target {
   readonly name: string;
   readonly scenario: Scenario;
-  /** Of a bare `node:http` server's rate, on a quiet machine with two cores: docs/performance.md has the method. */
+  /**
+   * The expected fraction of a bare `node:http` server's throughput, on a quiet two-core machine. See
+   * docs/performance.md.
+   */
   readonly good: number;
 }
 
@@ -53,7 +56,7 @@ export function warmUpOf(scenario: Scenario): number {
   return isPut(scenario) && scenario.keys === "new" ? putWarmUpSeconds : warmUpSeconds;
 }
 
-/** Puts all keys of `cycle`, or the first ones of more. */
+/** Puts the first `count` keys of the `cycle` pattern. */
 export async function prefill(url: string, count: number = cycleKeys): Promise<void> {
   for (let from = 0; from < count; from += prefillBatch) {
     const keys = Array.from(

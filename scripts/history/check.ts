@@ -1,7 +1,7 @@
 /**
  * @module
- * Whether a history is linearizable. Each key is judged by itself, because keys are independent. All keys are searched
- * side by side under growing budgets, because one bad key can cost more than all good ones together.
+ * Checks whether a history is linearizable. Keys are independent, so each is checked separately. The searches are
+ * interleaved with growing budgets, because one bad key can cost more than all good ones together.
  */
 
 import { byKey, type History, isUnknown, type Operation } from "./operation.ts";
@@ -15,11 +15,11 @@ export interface Report {
   readonly operations: number;
   readonly unknown: number;
   readonly keys: number;
-  /** What the search has met, over all keys: what the verdict has cost. */
+  /** Configurations explored over all keys: the cost of the check. */
   readonly configurations: number;
-  /** The key that has no order, and why not. */
+  /** The key that has no linearization, with a counterexample. */
   readonly violation: Violation | null;
-  /** Keys that would have needed more than they were given. */
+  /** Keys whose search ran out of budget. */
   readonly undecidedKeys: readonly string[];
 }
 
@@ -29,7 +29,7 @@ export interface Violation {
 }
 
 export interface CheckOptions {
-  /** For each key. A configuration costs some 200 bytes of memory. Default 3 000 000. */
+  /** The budget per key. A configuration takes about 200 bytes of memory. Default: 3 000 000. */
   readonly configurationsMax?: number;
 }
 

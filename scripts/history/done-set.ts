@@ -1,17 +1,17 @@
 /**
  * @module
- * A set of positions that fills up from below: all before `first` are in it, and few beyond.
+ * A bit set of positions that fills from the bottom: it contains all positions below `first`, and few above.
  */
 
 const wordBits = 16;
 
-/** Never changes; `with` gives another. */
+/** Immutable: `with` returns a new set. */
 export class DoneSet {
   static readonly empty: DoneSet = new DoneSet(0, []);
 
-  /** Equal for equal sets, and for no others. */
+  /** Two sets have the same key exactly if they are equal. */
   readonly key: string;
-  /** The first position that is not in it. */
+  /** The lowest position that is not in the set. */
   readonly first: number;
   /** Words before this one are full. */
   readonly #base: number;

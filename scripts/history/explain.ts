@@ -1,6 +1,7 @@
 /**
  * @module
- * The verdict over a history in words, and for one that is not linearizable, which operations contradict each other.
+ * Formats the result of a check. For a history that is not linearizable, shows the operations that contradict each
+ * other.
  */
 
 import { formatCount, renderTable } from "../stage/table.ts";
@@ -9,7 +10,7 @@ import { describeAction, isUnknown, type Operation } from "./operation.ts";
 
 const optionalShownMax = 8;
 
-/** Lines for a terminal, the last one ended. */
+/** Lines for a terminal, with a final newline. */
 export function explain(report: Report): string {
   const unknown = `${formatCount(report.unknown)} of unknown outcome`;
   const size = `${formatCount(report.operations)} operations (${unknown}) on ${formatCount(report.keys)} keys`;
@@ -37,7 +38,7 @@ export function explainViolation({ key, stretch }: Violation): string {
 
 const header = ["line", "process", "from", "to", "operation"] as const;
 
-/** Times count from the first of the stretch. */
+/** Times are relative to the counterexample's first operation. */
 function rowOf(operation: Operation, origin: number): readonly string[] {
   const { line, process, from, to, action } = operation;
   const end = isUnknown(operation) ? "unknown" : `+${shortened(to - origin)}`;

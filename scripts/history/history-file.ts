@@ -1,6 +1,6 @@
 /**
  * @module
- * Checks a file that holds a history in any of the known forms, and knows which verdict its publisher gives it.
+ * Checks a history file in any supported format, and looks up its published result.
  */
 
 import { readFileSync } from "node:fs";
@@ -24,12 +24,12 @@ const forms: readonly Form[] = [
   { name: "JSON lines", recognises: looksLikeJsonLines, read: readJsonLines },
 ];
 
-/** Whether the text begins as one of the known forms does. */
+/** Whether the text starts like a supported format. */
 export function isHistory(text: string): boolean {
   return forms.some((form) => form.recognises(text));
 }
 
-/** Throws a HistoryError when the text is of no known form, or breaks its form on some line. */
+/** Throws a HistoryError if the format is unknown or a line is malformed. */
 export function readHistory(text: string): History {
   const form = forms.find((candidate) => candidate.recognises(text));
   if (form !== undefined) return form.read(text);
@@ -38,7 +38,7 @@ export function readHistory(text: string): History {
 }
 
 export interface FileReport extends Report {
-  /** What the publisher says; null when nobody does. */
+  /** The published result; null if there is none. */
   readonly expected: Verdict | null;
 }
 
@@ -49,8 +49,8 @@ export function checkHistoryFile(path: string, options: CheckOptions = {}): File
 }
 
 /**
- * A name that ends in `ok` or `bad` says so itself. Of the numbered ones (`etcd_007.log`) those are linearizable that the
- * README beside them, or above their folder, lists: `Linearizable here: 2 5 7`.
+ * A file name that ends in `ok` or `bad` states the result. A numbered file (`etcd_007.log`) is linearizable if a
+ * README in or above its folder lists it: `Linearizable here: 2 5 7`.
  */
 export function publishedVerdict(path: string): Verdict | null {
   const [name = ""] = basename(path).split(".");
@@ -62,7 +62,7 @@ export function publishedVerdict(path: string): Verdict | null {
   return listed.has(Number(number)) ? "linearizable" : "not linearizable";
 }
 
-/** Of the nearest README that has a list, up to two folders above. */
+/** The list in the nearest README that has one, up to two folders above. */
 function listedNear(path: string): ReadonlySet<number> | null {
   const folder = dirname(path);
   for (const near of [folder, dirname(folder), dirname(dirname(folder))]) {
@@ -82,6 +82,6 @@ function readIfThere(path: string): string {
   try {
     return readFileSync(path, "utf8");
   } catch {
-    return ""; // Whatever the reason: it lists nothing.
+    return ""; // An unreadable README lists nothing.
   }
 }

@@ -63,7 +63,7 @@ interface End {
   readonly line: number;
 }
 
-/** Null when it tells nothing. */
+/** Null for an operation that does not constrain the history. */
 function endOf(begun: Begun<Asked>, { phase, value, line }: End): Operation | null {
   const { kind } = begun.asked;
   const unknown = phase === "info" || value === ":timed-out";

@@ -1,19 +1,20 @@
 /**
  * @module
- * Reads and writes Balsa's own histories: one JSON object a line, one line an operation, in any order.
+ * Reads and writes Balsa's own histories: one JSON object per line and operation, in any order.
  *
  *     {"process":"c3","key":"a","do":"put","value":"x","from":12.25,"to":14.5,"outcome":"ok"}
  *
- * - `process`: who asked, a text. `key`: a text. Every key is absent before the first operation.
+ * - `process`: the client's name. `key`: a string. Every key is absent before the first operation.
  * - `do`: `get`, `put`, `delete`, `compareAndSet` or `append`.
- * - `value`: what a put, an append or a compareAndSet writes, a text; what a get has read, a text or null (no such key).
- * - `expected`: what a compareAndSet wants to find, a text or null.
- * - `answer`: of a delete, whether the key was there; of a compareAndSet, whether it was applied; may be left out.
- * - `from`, `to`: when it was asked and when it was answered, numbers of one clock, in milliseconds.
- * - `outcome`: `ok`, `unknown` or `failed`. `ok`: an answer came. `unknown`: it may take effect at any time after `from`,
- *   or never; `to` is when it was given up, or left out. `failed`: it certainly did not and will not take effect.
+ * - `value`: the string that was written; for a get, the string that was read, or null (no such key).
+ * - `expected`: the string or null that a compareAndSet expects.
+ * - `answer` (optional): for a delete, whether the key existed; for a compareAndSet, whether it was applied.
+ * - `from`, `to`: the times of request and response, in milliseconds on one clock.
+ * - `outcome`: `ok` (a response arrived), `failed` (it never takes effect) or `unknown`.
+ * - An `unknown` operation may take effect any time after `from`, or never. Its `to` is optional: when the client gave
+ *   up.
  *
- * Other fields are for the reader of the file, as `node`, `revision` and `modRevision`.
+ * Other fields, such as `node`, `revision` and `modRevision`, are only informative.
  */
 
 import { messageOf } from "../../src/base/errors/caught.ts";
@@ -22,7 +23,7 @@ import { HistoryError, type Line, linesOf } from "./text-lines.ts";
 
 export type Outcome = "ok" | "unknown" | "failed";
 
-/** One line, as the file has it. */
+/** One line of the file. */
 export interface Recorded {
   readonly process: string;
   readonly key: string;
@@ -33,11 +34,11 @@ export interface Recorded {
   readonly from: number;
   readonly to?: number;
   readonly outcome: Outcome;
-  /** Which node was asked. */
+  /** The node that received the request. */
   readonly node?: string;
-  /** The store revision at which it was answered. */
+  /** The store revision in the response. */
   readonly revision?: number;
-  /** Of the value that was read or written. */
+  /** The revision of the value that was read or written. */
   readonly modRevision?: number;
 }
 
@@ -51,7 +52,7 @@ export function readJsonLines(text: string): History {
   return { operations: operations.sort((a, b) => a.from - b.from), initial: null };
 }
 
-/** What the recorded ones say, as if they had been read from a file. */
+/** Converts recorded operations as if they had been read from a file. */
 export function historyOf(recorded: readonly Recorded[]): History {
   return readJsonLines(writeJsonLines(recorded));
 }
@@ -60,7 +61,7 @@ export function writeJsonLines(recorded: readonly Recorded[]): string {
   return recorded.map((line) => `${JSON.stringify(line)}\n`).join("");
 }
 
-/** None when it tells nothing: it failed, or is a get without an answer. */
+/** Empty for an operation that constrains nothing: one that failed, or a get without a response. */
 function operationsIn(line: Line): readonly Operation[] {
   const fields = new Fields(line);
   const outcome = fields.oneOf("outcome", ["ok", "unknown", "failed"]);
@@ -89,7 +90,7 @@ function actionOf(kind: Action["kind"], fields: Fields, outcome: Outcome): Actio
   }
 }
 
-/** The fields of one line, each held against what it should be. */
+/** Validates the fields of one line. */
 class Fields {
   readonly #line: number;
   readonly #fields: Readonly<Record<string, unknown>>;

@@ -9,7 +9,7 @@ import { messageOf } from "../../src/base/errors/caught.ts";
 import { explain } from "./explain.ts";
 import { checkHistoryFile } from "./history-file.ts";
 
-/** Gives the exit code. */
+/** Returns the exit code. */
 export function checkHistories(paths: readonly string[]): 0 | 1 | 2 {
   if (paths.length === 0) {
     process.stderr.write("usage: npm run check-history -- FILE…\n");

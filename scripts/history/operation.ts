@@ -1,18 +1,18 @@
 /**
  * @module
- * What a history is made of: operations of clients on single keys, when they ran, and what became of them.
+ * The types of a history: client operations on single keys, with their times and outcomes.
  */
 
 /** A value, or null where the key does not exist. */
 export type Value = string | null;
 
-/** What was asked, and, where an answer came, what it said. */
+/** A request, with its result if a response arrived. */
 export type Action =
   | { readonly kind: "get"; readonly value: Value }
   | { readonly kind: "put"; readonly value: string }
-  /** `deleted` says whether there was something to delete; null when nobody knows. */
+  /** `deleted`: whether the key existed; null if unknown. */
   | { readonly kind: "delete"; readonly deleted: boolean | null }
-  /** Puts `value` where the key has `expected`; `applied` says whether it had, null when nobody knows. */
+  /** Puts `value` if the key has `expected`. `applied`: whether it did; null if unknown. */
   | {
       readonly kind: "compareAndSet";
       readonly expected: Value;
@@ -23,24 +23,24 @@ export type Action =
   | { readonly kind: "append"; readonly value: string };
 
 /**
- * One operation that has taken effect at one moment between `from` and `to`, both included.
+ * An operation that took effect at one instant between `from` and `to`, inclusive.
  *
- * One whose outcome is unknown has `to` Infinity: it may take effect at any time after `from`, or never.
+ * If its outcome is unknown, `to` is Infinity: it may take effect at any time after `from`, or never.
  */
 export interface Operation {
   readonly key: string;
   readonly process: string;
   readonly action: Action;
-  /** In whatever unit the history counts; only the order matters. */
+  /** In any unit; only the order matters. */
   readonly from: number;
   readonly to: number;
-  /** Where it is found in the file, from 1; 0 when it comes from none. */
+  /** The line in the file, from 1; 0 if it is not from a file. */
   readonly line: number;
 }
 
 export interface History {
   readonly operations: readonly Operation[];
-  /** What every key has before the first operation. */
+  /** The value of every key before the first operation. */
   readonly initial: Value;
 }
 
@@ -48,7 +48,7 @@ export function isUnknown({ to }: Operation): boolean {
   return to === Number.POSITIVE_INFINITY;
 }
 
-/** Whether it has certainly changed nothing. */
+/** Whether the action certainly changed nothing. */
 export function looksOnly(action: Action): boolean {
   if (action.kind === "delete") return action.deleted === false;
   if (action.kind === "compareAndSet") return action.applied === false;

@@ -1,46 +1,46 @@
 /**
  * @module
- * The model that histories are held against: one key as an atomic register.
+ * The sequential model for histories: one key as an atomic register.
  */
 
 import { type Action, looksOnly, type Value } from "./operation.ts";
 
-/** A number for a value, so that states are compared as numbers. */
+/** A value interned as a number, so that states compare quickly. */
 export type State = number;
 
-/** An action that its register knows; of use to no other. */
+/** An action with interned values. Valid only for the register that compiled it. */
 export interface Compiled {
   readonly kind: Action["kind"];
   /** The value that is put, added or read. */
   readonly value: State;
-  /** The value that a compareAndSet wants to find. */
+  /** The value that a compareAndSet expects. */
   readonly expected: State;
-  /** What was answered, where it is known. */
+  /** The result of a delete or compareAndSet; null if unknown. */
   readonly answer: boolean | null;
-  /** It only looks, so wherever it may take effect it takes nothing from the others. */
+  /** The action changes nothing, so linearizing it early never blocks another one. */
   readonly looksOnly: boolean;
 }
 
-/** For a register that begins in nobody knows what state, and may turn out to have held whatever fits. */
+/** An unknown initial value, which matches whatever is read first. */
 export const anyValue: unique symbol = Symbol("any value");
 
 export type Initial = Value | typeof anyValue;
 
 const nothing: State = 0;
 const anything: State = 1;
-/** Any of the values that nobody reads or expects: no answer tells them apart. */
+/** Stands for all values that no operation reads or expects, since no result distinguishes them. */
 const unseen: State = 2;
-/** No state: the action cannot have given its answer here. */
+/** Not a state: the action could not have had its result here. */
 export const impossible: State = -1;
 
 export class Register {
   readonly initial: State;
   readonly #texts: string[] = ["", "", ""];
   readonly #states = new Map<string, State>();
-  /** Null when all values are told apart, as they are where something is added to them. */
+  /** The values that are read or expected. Null if the history has appends, because then all values matter. */
   readonly #seen: ReadonlySet<Value> | null;
 
-  /** For these actions and no others. */
+  /** The register can compile only these actions. */
   constructor(initial: Initial, actions: readonly Action[]) {
     this.#seen = actions.some(({ kind }) => kind === "append") ? null : new Set(actions.map(seenBy));
     this.initial = initial === anyValue ? anything : this.#stateOf(initial);
@@ -54,7 +54,7 @@ export class Register {
     return { kind, value, expected, answer, looksOnly: looksOnly(action) };
   }
 
-  /** The state after the action; `impossible` when the register as it is would have answered something else. */
+  /** The state after the action; `impossible` if the action would have had another result in this state. */
   step(state: State, { kind, value, expected, answer }: Compiled): State {
     switch (kind) {
       case "get":
@@ -86,7 +86,7 @@ export class Register {
   }
 }
 
-/** The value that the action's answer depends on; null counts as always seen. */
+/** The value on which the action's result depends. Null (no key) is always distinguished. */
 function seenBy(action: Action): Value {
   if (action.kind === "get") return action.value;
   return action.kind === "compareAndSet" ? action.expected : null;

@@ -1,18 +1,18 @@
 /**
  * @module
- * What the store's one revision says about a history, over all keys at once. It never goes back between an answer and an
- * operation that began after it. Each write raises it, and each value has one.
+ * Checks the store revisions in a history, across all keys. An operation never sees a lower revision than one that
+ * completed before it started. Each write raises the revision, and each value has exactly one.
  */
 
 import type { Recorded } from "./json-lines.ts";
 
-/** A sentence for each breach. Operations without a revision are passed over. */
+/** One message per violation. Skips operations without a revision. */
 export function revisionBreaches(recorded: readonly Recorded[]): readonly string[] {
   const answered = recorded.filter(({ outcome, revision }) => outcome === "ok" && revision !== undefined);
   return [...backward(answered), ...ambiguous(answered)];
 }
 
-/** What was answered before an operation began is the least that it may be answered at. */
+/** Finds operations whose revision is below that of an operation which completed before they started. */
 function backward(answered: readonly Recorded[]): readonly string[] {
   const breaches: string[] = [];
   const byEnd = [...answered].sort((a, b) => endOf(a) - endOf(b));
@@ -31,7 +31,7 @@ function backward(answered: readonly Recorded[]): readonly string[] {
   return breaches;
 }
 
-/** Every value is written once, so whoever sees it sees the same revision with it. */
+/** Every value is written once, so all operations must report the same revision for it. */
 function ambiguous(answered: readonly Recorded[]): readonly string[] {
   const breaches: string[] = [];
   const known = new Map<string, number>();

@@ -1,17 +1,16 @@
 /**
  * @module
- * The search for an order of one key's operations that an atomic register could have run in (Wing & Gong 1993, with
- * the memo of Lowe 2017).
+ * Searches for a linearization of one key's operations (Wing & Gong 1993, with the memoization of Lowe 2017).
  *
- * A configuration is the set of operations that have had their turn, and the state that they have left. Five rules keep
- * the number of configurations small, and none changes a verdict:
+ * A configuration is the set of operations linearized so far, and the resulting state. Five rules prune the search
+ * without changing its result:
  *
- * 1. An operation that only reads takes its turn as soon as its answer fits.
- * 2. One of unknown outcome takes no turn where it would change nothing.
- * 3. Nor does it take one before an equal operation that began earlier.
- * 4. The search is over when all operations with an outcome have had their turn.
- * 5. A configuration is given up if another one is at least as good. That one has had the same operations with an outcome,
- *    is in the same state, and has used no operation of unknown outcome that this one has not.
+ * 1. A read-only operation is linearized as soon as its result matches.
+ * 2. An operation of unknown outcome is not linearized where it would change nothing.
+ * 3. Nor is it linearized before an equal operation that started earlier.
+ * 4. The search ends when all completed operations are linearized.
+ * 5. A configuration is dropped if another has the same completed operations and state, and a subset of its unknown
+ *    ones.
  */
 
 import { DoneSet } from "./done-set.ts";
@@ -25,31 +24,31 @@ interface Step {
   readonly compiled: Compiled;
 }
 
-/** A configuration, how it was come to, and what has not been tried from it. */
+/** A configuration, the path to it, and the candidates that are still to be tried. */
 interface Frame {
-  /** Positions of operations with an outcome that have had their turn. */
+  /** Positions of the completed operations that are linearized. */
   readonly done: DoneSet;
   readonly doneCount: number;
-  /** A bit for each unknown one that had its turn. */
+  /** One bit for each linearized operation of unknown outcome. */
   readonly used: bigint;
   readonly state: State;
   readonly before: Frame | undefined;
-  /** What had its turn to come here from the frame before. */
+  /** The operations linearized since the previous frame. */
   readonly taken: readonly Operation[];
-  /** Positions of operations with an outcome, then of unknown ones counted on from them. */
+  /** Positions of completed operations. Those of unknown outcome are numbered after them. */
   readonly candidates: readonly number[];
   next: number;
 }
 
-/** Resumable: goes as far as it is let, and on from there. */
+/** A resumable search: `advance` continues where the last call stopped. */
 export class Search {
   readonly #register: Register;
-  /** By their starts, as the unknown ones are. */
+  /** Completed operations. Sorted by start time, like `#unknown`. */
   readonly #known: readonly Step[];
   readonly #unknown: readonly Step[];
-  /** For each unknown one the position among them of the equal one that began last before it; -1 where there is none. */
+  /** For each unknown operation, the position of the latest equal one that started before it; -1 if there is none. */
   readonly #equalBefore: readonly number[];
-  /** For the same operations done and the same state: the sets of unknown ones used, none a part of another. */
+  /** By state and completed operations: the sets of unknown operations used. No set is a subset of another. */
   readonly #seen = new Map<string, bigint[]>();
   readonly #path: Frame[] = [];
   #finding: Finding = "not yet";
@@ -65,7 +64,7 @@ export class Search {
     const steps = operations.map((operation) => ({ operation, compiled: register.compile(operation.action) }));
     steps.sort((a, b) => a.operation.from - b.operation.from);
     this.#known = steps.filter(({ operation }) => !isUnknown(operation));
-    // An unknown one that only looks tells nothing.
+    // A read-only operation of unknown outcome constrains nothing.
     this.#unknown = steps.filter(({ operation, compiled }) => isUnknown(operation) && !compiled.looksOnly);
     const names = this.#unknown.map(({ compiled }) => `${compiled.kind} ${compiled.expected} ${compiled.value}`);
     this.#equalBefore = names.map((name, at) => names.slice(0, at).lastIndexOf(name));
@@ -76,19 +75,19 @@ export class Search {
     return this.#finding;
   }
 
-  /** Different ones met so far. */
+  /** The number of distinct configurations explored so far. */
   get configurations(): number {
     return this.#configurations;
   }
 
-  /** The order that has brought the most operations with an outcome to their turn; all of them once one is found. */
+  /** The longest partial linearization, counted in completed operations. It is complete once the search succeeds. */
   get longestOrder(): readonly Operation[] {
     const turns: (readonly Operation[])[] = [];
     for (let frame = this.#deepest; frame !== undefined; frame = frame.before) turns.push(frame.taken);
     return turns.reverse().flat();
   }
 
-  /** Goes on until there is a finding, or until it has met `configurationsMax` configurations in all. */
+  /** Continues until there is a result, or until `configurationsMax` configurations have been explored in total. */
   advance(configurationsMax: number): Finding {
     while (this.#finding === "not yet" && this.#configurations < configurationsMax) {
       const frame = this.#path[this.#path.length - 1];
@@ -118,7 +117,7 @@ export class Search {
     }
   }
 
-  /** Lets those look that can, and puts the configuration on the path unless it, or a better one, has been met. */
+  /** Linearizes all reads that match, then pushes the configuration unless it or a better one was already seen. */
   #enter(before: Frame | undefined, reached: Pick<Frame, "done" | "used" | "state" | "taken">): void {
     const { used, state } = reached;
     const taken = [...reached.taken];
@@ -139,7 +138,7 @@ export class Search {
     if (doneCount === this.#known.length) this.#finding = "order";
   }
 
-  /** Those with an outcome that may be next: not done, and begun before any other that is not done had ended. */
+  /** The completed operations that may come next: not linearized, and started before any other such operation ended. */
   #window(done: DoneSet): readonly number[] {
     const window: number[] = [];
     let endsFirst = Number.POSITIVE_INFINITY;
@@ -153,7 +152,7 @@ export class Search {
     return window;
   }
 
-  /** Those that end first come first, unknown ones last: the likely order is tried before all others. */
+  /** Sorted by end time, with unknown operations last, so that the likeliest order is tried first. */
   #candidates(done: DoneSet, used: bigint): readonly number[] {
     const window = [...this.#window(done)];
     const endsFirst = Math.min(...window.map((at) => this.#stepAt(at).operation.to));

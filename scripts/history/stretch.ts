@@ -1,8 +1,8 @@
 /**
  * @module
- * The smallest stretch of one key's history that shows that it has no order: for a reader, who cannot follow hundreds.
+ * Shrinks one key's non-linearizable history to a counterexample that is small enough to read.
  *
- * Whatever is taken away here only makes an order easier to find. So what still has none shows why the whole has none.
+ * Each reduction only makes a linearization easier to find. So if the rest has none, the full history has none.
  */
 
 import { isUnknown, looksOnly, type Operation, type Value } from "./operation.ts";
@@ -10,20 +10,20 @@ import { anyValue, type Initial } from "./register.ts";
 import { Search } from "./search.ts";
 
 export interface Stretch {
-  /** Which cannot all be true, by their starts. */
+  /** The operations that contradict each other, sorted by start time. */
   readonly operations: readonly Operation[];
-  /** Others of that time, which may have taken effect then or never: even so there is no order. */
+  /** Concurrent operations that may or may not have taken effect. There is no linearization either way. */
   readonly optional: readonly Operation[];
-  /** Whether the key had its first value when the stretch began; otherwise it may have had any. */
+  /** Whether the key starts with its initial value. Otherwise it may start with any value. */
   readonly fromBeginning: boolean;
-  /** As many as can be put in order, in one such order. */
+  /** A longest partial linearization. */
   readonly longestOrder: readonly Operation[];
 }
 
-/** Every attempt to make the stretch smaller is given up after as many configurations. */
+/** The search budget for each attempt to shrink the counterexample. */
 const configurationsMax = 50_000;
 
-/** `operations` are those of one key, and have no order from `initial` on. */
+/** `operations` belong to one key, and have no linearization that starts from `initial`. */
 export function stretchOf(operations: readonly Operation[], initial: Value): Stretch {
   const end = earliestEnd(operations, initial);
   const cut = endedAt(operations, end);
@@ -40,35 +40,35 @@ export function stretchOf(operations: readonly Operation[], initial: Value): Str
   };
 }
 
-/** The end of the first operation by which there is no order any more. */
+/** The earliest end time at which the history is no longer linearizable. */
 function earliestEnd(operations: readonly Operation[], initial: Value): number {
   const ends = operations.flatMap((operation) => (isUnknown(operation) ? [] : [operation.to])).sort((a, b) => a - b);
   const at = firstThat(ends.length, (position) => hasNoOrder(endedAt(operations, ends[position] ?? 0), initial));
   return ends[at] ?? Number.POSITIVE_INFINITY;
 }
 
-/** The start of the last operation from which on there is no order, whatever the key had then; null when it matters. */
+/** The latest start time from which the history is not linearizable for any initial value; null if there is none. */
 function latestStart(operations: readonly Operation[]): number | null {
   const starts = operations.map((operation) => operation.from).sort((a, b) => b - a);
   const at = firstThat(starts.length, (position) => hasNoOrder(startedAt(operations, starts[position] ?? 0), anyValue));
   return starts[at] ?? null;
 }
 
-/** What ends later may still be under way; what starts later has not begun. */
+/** Cuts the history at `end`. Operations in flight become unknown, and later ones are dropped. */
 function endedAt(operations: readonly Operation[], end: number): readonly Operation[] {
   return operations
     .filter((operation) => operation.from <= end)
     .flatMap((operation) => (operation.to > end ? unfinished(operation) : [operation]));
 }
 
-/** What ended before is forgotten; what was under way may have taken effect before, may do so now, or never. */
+/** Cuts the history at `start`. Earlier operations are dropped, and those in flight become unknown. */
 function startedAt(operations: readonly Operation[], start: number): readonly Operation[] {
   return operations
     .filter((operation) => operation.to >= start)
     .flatMap((operation) => (operation.from < start ? unfinished(operation) : [operation]));
 }
 
-/** As if its answer had never come: then one that has changed nothing says nothing. */
+/** The operation as if its response had never arrived. A read-only operation is dropped. */
 function unfinished(operation: Operation): readonly Operation[] {
   const { action } = operation;
   if (looksOnly(action)) return [];
@@ -78,7 +78,7 @@ function unfinished(operation: Operation): readonly Operation[] {
   return [{ ...operation, to }];
 }
 
-/** One after the other loses its answer, as long as there is still no order without it. */
+/** Removes each operation's response in turn, if the history stays non-linearizable without it. */
 function withoutNeedless(operations: readonly Operation[], initial: Initial): readonly Operation[] {
   let left = operations;
   for (const operation of operations) {
@@ -99,7 +99,7 @@ function searchIn(operations: readonly Operation[], initial: Initial): Search {
   return search;
 }
 
-/** The first position at which it holds, of those below `count`; `count` when at none. Once it holds, it holds on. */
+/** The first position below `count` at which `holds` is true, or `count`. `holds` must be monotonic. */
 function firstThat(count: number, holds: (position: number) => boolean): number {
   let [low, high] = [0, count];
   while (low < high) {

@@ -1,7 +1,6 @@
 /**
  * @module
- * What the readers of history files share. They refuse malformed text with its line, and pair the beginnings and ends of
- * operations by process.
+ * Helpers for history parsers: errors with line numbers, and pairing of invocations with completions by process.
  */
 
 import type { Action, Operation } from "./operation.ts";
@@ -20,7 +19,7 @@ export interface Line {
   readonly number: number;
 }
 
-/** Those that are not empty. */
+/** The non-empty lines. */
 export function linesOf(text: string): readonly Line[] {
   return text
     .split("\n")
@@ -28,14 +27,14 @@ export function linesOf(text: string): readonly Line[] {
     .filter((line) => line.text !== "");
 }
 
-/** What a process has asked for, and on which line. */
+/** A process's invocation, and its line. */
 export interface Begun<T> {
   readonly process: string;
   readonly asked: T;
   readonly line: number;
 }
 
-/** Of histories whose lines are beginnings and ends: a process does one thing at a time. */
+/** Pairs invocations with completions. A process has one operation in flight at a time. */
 export class Pairing<T> {
   readonly #begun = new Map<string, Begun<T>>();
 
@@ -55,13 +54,13 @@ export class Pairing<T> {
     return begun;
   }
 
-  /** What has no end. */
+  /** Invocations without a completion. */
   unfinished(): readonly Begun<T>[] {
     return [...this.#begun.values()];
   }
 }
 
-/** The line numbers are the time. */
+/** Line numbers serve as timestamps. */
 export function operationOf({ process, line }: Begun<unknown>, key: string, action: Action, to: number): Operation {
   return { key, process, action, from: line, to, line };
 }

@@ -19,7 +19,7 @@ export async function runCommand(
   return (await run(program, args, options)).stdout;
 }
 
-/** `npm run` hands its own settings on to what it starts; another npm would take them for the user's. */
+/** `npm run` passes its settings to child processes, where another npm would mistake them for the user's. */
 function ownEnvironment(): NodeJS.ProcessEnv {
   const kept = new Set(["npm_config_registry", "npm_config_cache", "npm_config_offline"]);
   return Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("npm_") || kept.has(name)));

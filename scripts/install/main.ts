@@ -1,8 +1,8 @@
 /**
  * @module
- * `npm run install-check`: packs the last commit in a fresh clone, installs it in each way into an empty project, and
- * runs a small program there.
- * Prints a line for each way, and last how many passed; exits 1 when one fails. Names of ways run these alone.
+ * `npm run install-check`: packs the last commit in a fresh clone, installs it into an empty project by each method,
+ * and runs a small program there. Prints one line per method and a summary, and exits 1 if one fails. Arguments select
+ * methods by name.
  */
 
 import { mkdtemp, rm } from "node:fs/promises";

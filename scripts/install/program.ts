@@ -14,7 +14,7 @@ if (found === undefined || textOf(found.value) !== "hello") throw new Error("the
 await node.close();
 `;
 
-/** Without LevelDB the client loads, and a node says what is missing. */
+/** Without LevelDB the client still loads, and `startNode` reports what is missing. */
 export const clientProgram = `import { BalsaClient } from "balsa/client";
 new BalsaClient({ endpoints: ["127.0.0.1:1"] }).close();
 const { startNode } = await import("balsa");
@@ -22,7 +22,7 @@ const message = await startNode().then(() => "it started", (cause) => cause.mess
 if (!message.includes("npm install level")) throw new Error(message);
 `;
 
-/** A CommonJS program; Node's \`require\` takes ES modules. */
+/** A CommonJS program. Node's `require` can load ES modules. */
 export const commonProgram = `const { startNode } = require("balsa");
 const { BalsaClient } = require("balsa/client");
 if (typeof startNode !== "function" || typeof BalsaClient !== "function") process.exit(1);

@@ -14,10 +14,10 @@ import type { Way } from "./ways.ts";
 const installMsMax = 600_000;
 const programMsMax = 60_000;
 
-/** This machine lacks what the way needs. */
+/** This machine lacks something that the install method needs. */
 export class Skipped extends Error {}
 
-/** How package managers call it when the registry does not answer. */
+/** The error codes that package managers print when the registry is unreachable. */
 const notFetched = /\b(?:ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ECONNRESET|ETIMEDOUT|ENETUNREACH|ENOTCACHED)\b/;
 
 async function install(command: readonly string[], cwd: string): Promise<void> {
@@ -25,11 +25,11 @@ async function install(command: readonly string[], cwd: string): Promise<void> {
     await runCommand(command, { cwd, msMax: installMsMax });
   } catch (cause) {
     const [code] = notFetched.exec(messageOf(cause)) ?? [];
-    throw code === undefined ? cause : new Skipped(`the registry does not answer: ${code}`);
+    throw code === undefined ? cause : new Skipped(`the registry is unreachable: ${code}`);
   }
 }
 
-/** Rejects with what went wrong. */
+/** Installs the package and runs the test programs. Rejects if a step fails. */
 export async function tryWay(way: Way, source: Source): Promise<void> {
   const { needsNode } = way;
   if (needsNode !== undefined && Number(process.versions.node.split(".")[0]) < needsNode.release) {
@@ -48,7 +48,7 @@ export async function tryWay(way: Way, source: Source): Promise<void> {
   await runCommand([join(cwd, "node_modules", ".bin", "balsa"), "--version"], { cwd, msMax: programMsMax });
 }
 
-/** Compiles one small program in each way in which these releases of TypeScript resolve modules. */
+/** Compiles a small program under each module resolution mode of these TypeScript releases. */
 export async function checkTypes(source: Source, releases: readonly number[] = [5, 7]): Promise<void> {
   const cwd = await makeProject(join(source.directory, "types"), "module", { "typed.ts": typedProgram });
   const tools = ["@types/node@20", ...releases.map((release) => `typescript-${release}@npm:typescript@${release}`)];
@@ -99,8 +99,8 @@ export interface TypesCase {
 }
 
 /**
- * `node16` in CommonJS is missing: there TypeScript assumes a Node whose `require` takes no ES modules. `nodenext` and
- * `node20` know better.
+ * `node16` with CommonJS is omitted: TypeScript then assumes that `require` cannot load ES modules. `nodenext` and
+ * `node20` do not.
  */
 const typesCases: readonly TypesCase[] = [
   { module: "commonjs", resolution: "node10", packageType: "commonjs", typescript: 5 },

@@ -1,6 +1,6 @@
 /**
  * @module
- * What is installed: a tarball, and a git repository.
+ * The sources to install from: a tarball and a git repository.
  */
 
 import { rename } from "node:fs/promises";
@@ -12,11 +12,11 @@ const root = fileURLToPath(new URL("../../../", import.meta.url));
 const packMsMax = 600_000;
 
 export interface Source {
-  /** For the projects and the package managers. */
+  /** Holds the test projects and the package managers. */
   readonly directory: string;
-  /** There once it was packed. */
+  /** Exists after packing. */
   readonly tarball: string;
-  /** With the commit. */
+  /** Includes the commit. */
   readonly gitUrl: string;
 }
 

@@ -1,19 +1,19 @@
 /**
  * @module
- * The ways in which the package is installed, each with its package manager and the settings that it needs.
+ * The install methods, each with its package manager and the settings that it needs.
  */
 
 import { clientProgram, nodeProgram } from "./program.ts";
 
 export interface Way {
-  /** What is typed to run this way alone. */
+  /** Selects this method on the command line. */
   readonly name: string;
   /** What `npx` would run: a package, its version, and the file of its command. Undefined: the npm on the PATH. */
   readonly tool?: { readonly spec: string; readonly command: string };
   readonly from: "tarball" | "git";
-  /** Arguments of the package manager, before what is installed. */
+  /** The package manager's arguments before the package. */
   readonly add: readonly string[];
-  /** Yarn wants a name before what is installed. */
+  /** Yarn needs the package name before its source. */
   readonly named?: boolean;
   /** Files of the project, by name; `<git>` stands for the git URL with its commit. */
   readonly files?: Readonly<Record<string, string>>;
@@ -27,7 +27,7 @@ const pnpm12 = { spec: "pnpm@12", command: "pnpm/bin/pnpm.mjs" };
 const yarn1 = { spec: "yarn@1", command: "yarn/bin/yarn.js" };
 const yarn4 = { spec: "@yarnpkg/cli-dist@4", command: "@yarnpkg/cli-dist/bin/yarn.js" };
 
-/** pnpm 12 fails until each install script is allowed or refused. None is needed: the binaries are in the packages. */
+/** pnpm 12 fails until each install script is allowed or denied. None is needed: the binaries are in the packages. */
 const refused = "allowBuilds:\n  classic-level: false\n  cbor-extract: false\n";
 const allowed = `${refused}  "balsa@<git>": true\n`;
 /** Plug'n'Play, Yarn's default, has no fsync. The empty lock file makes the directory a project of its own. */
@@ -40,7 +40,7 @@ export const withoutScripts: Way = {
   program: nodeProgram,
 };
 
-/** Yarn 4 takes no git URL that begins with `git+file:`, so that way is missing. */
+/** Yarn 4 rejects `git+file:` URLs, so it has no git method. */
 export const ways: readonly Way[] = [
   { name: "npm-tarball", from: "tarball", add: ["install"], program: nodeProgram },
   withoutScripts,

@@ -1,13 +1,13 @@
 /**
  * @module
- * What an experiment is: a claim of docs/guarantees.md, what is done to real processes, and what that shows.
+ * An experiment tests one claim of docs/guarantees.md on real processes.
  */
 
 import type { Verdict } from "../stage/load/load-protocol.ts";
 import type { Stage } from "../stage/stage.ts";
 import { formatCount, formatMs } from "../stage/table.ts";
 
-/** One thing that the claim says, and whether it was seen. */
+/** One part of a claim, with its expected and measured result. */
 export interface Check {
   readonly what: string;
   readonly wanted: string;
@@ -15,7 +15,7 @@ export interface Check {
   readonly holds: boolean;
 }
 
-/** What the command line says; an experiment that has no use for it passes it over. */
+/** Command-line options. An experiment ignores those that it does not use. */
 export interface RunOptions {
   /** How long faults are injected. */
   readonly seconds?: number;

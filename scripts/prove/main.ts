@@ -56,7 +56,7 @@ export const experiments: readonly Experiment[] = [
   doors,
 ];
 
-/** Gives the exit code: 1 when a claim does not hold, 2 when a name or an option is unknown. */
+/** Returns the exit code: 1 if a claim does not hold, 2 for an unknown name or option. */
 async function prove(args: readonly string[]): Promise<number> {
   if (args.includes("--help") || args.includes("-h")) {
     process.stdout.write(usage());
@@ -86,7 +86,7 @@ function usage(): string {
   return `npm run prove [-- NAME… --seconds N --keys N]\n${renderTable(rows)}  ${options}\n`;
 }
 
-/** An option that cannot be read is left among the names, where nobody knows it. */
+/** An invalid option stays among the names, and is then reported as an unknown experiment. */
 function parse(args: readonly string[]): { readonly names: readonly string[]; readonly options: RunOptions } {
   const options: { seconds?: number; keys?: number } = {};
   let names = args;
@@ -114,7 +114,7 @@ async function show(experiment: Experiment, options: RunOptions): Promise<boolea
   return holds;
 }
 
-/** What it measured, or the one check that it did not come to its end. */
+/** Returns the experiment's checks, or one failed check if it throws. */
 async function run(experiment: Experiment, options: RunOptions, say: Say): Promise<readonly Check[]> {
   const stage = new Stage(undefined, say);
   try {

@@ -29,7 +29,7 @@ export class DoorsCluster {
     this.ca = join(certs, "ca.crt");
   }
 
-  /** Makes an authority and a certificate for each node, and starts none. */
+  /** Creates a CA and a certificate for each node. Starts no node. */
   static async place(stage: Stage, name: string): Promise<DoorsCluster> {
     const ports = await freePorts(ids.length * 2);
     const hosts = ids.map((_, at) => `127.0.0.1:${ports[at * 2]}`);
@@ -44,12 +44,12 @@ export class DoorsCluster {
     return cluster;
   }
 
-  /** Makes a new certificate for a node that runs. */
+  /** Issues a new certificate for a node, which may be running. */
   async renew(id: string): Promise<void> {
     await this.#run(["cert", "node", id, "--yes"]);
   }
 
-  /** Starts, or starts anew, a node whose ports have these modes. */
+  /** Starts or restarts a node with these TLS and token modes. */
   async start(
     node: StagedNode,
     mode: Mode,
@@ -59,7 +59,7 @@ export class DoorsCluster {
     await node.start([...this.#tlsOf(node.id, mode), "--tokens", tokens, ...begin]);
   }
 
-  /** The first begins the cluster, the others join it. */
+  /** The first node bootstraps the cluster, and the others join it. */
   async startAll(mode: Mode, tokens: "off" | "accepted" | "required"): Promise<void> {
     const [first, ...others] = this.nodes;
     if (first === undefined) return;
@@ -68,14 +68,16 @@ export class DoorsCluster {
     await Promise.all(others.map((node) => this.start(node, mode, tokens, ["--join", door])));
   }
 
-  /** The first one is the admin's, made at a node's own directory. By that, the others are made. */
+  /**
+   * The first token must be the admin's. It is created through a node's data directory, and then authorizes the others.
+   */
   async createToken(name: string, rights: readonly string[]): Promise<void> {
     const local = this.tokens.size === 0 ? ["--data", this.nodes[0]?.data ?? ""] : [];
     const { stdout } = await this.balsa(["token", "create", name, ...rights, ...local]);
     this.tokens.set(name, stdout.trim());
   }
 
-  /** With TLS and the admin's token, if there is one. Throws when the command fails. */
+  /** Runs the command line with TLS, and with the admin's token if there is one. Throws if the command fails. */
   async balsa(args: readonly string[]): Promise<{ readonly stdout: string }> {
     const token = this.tokens.get("root");
     const env = {
@@ -94,7 +96,7 @@ export class DoorsCluster {
     });
   }
 
-  /** Until all are members that vote, hear the leader, and keep the formats of today's level. */
+  /** Waits until all nodes are healthy voters. */
   async settle(client: BalsaClient): Promise<void> {
     const settled = await until(30_000, async () => {
       const members = await client.members.list().catch(() => []);

@@ -1,6 +1,6 @@
 /**
  * @module
- * Another build of Balsa to compare with: of a revision, made in a directory of its own, or one that is there already.
+ * Provides another build of Balsa to compare with: a git revision, built in its own directory, or an existing build.
  */
 
 import { existsSync, readFileSync, symlinkSync } from "node:fs";
@@ -8,21 +8,20 @@ import { join, resolve } from "node:path";
 import { runInGroup } from "./child.ts";
 
 export interface Build {
-  /** What it is called in the report. */
+  /** The build's name in the report. */
   readonly name: string;
   /** The compiled command line. */
   readonly binary: string;
 }
 
-/** Where builds come from, and where they may be made. */
 export interface BuildPlace {
-  /** The repository that is measured, whose packages are used where the other wants the same. */
+  /** The repository under test. Its `node_modules` is reused if the other build has the same lock file. */
   readonly root: string;
-  /** Not there yet; the caller removes it. */
+  /** Where to build. It must not exist yet, and the caller removes it. */
   readonly directory: string;
 }
 
-/** `against` is a revision of the repository, else a directory, whose build is taken as it is. Throws when it is neither. */
+/** `against` is a git revision, or else a directory whose build is used as it is. Throws if it is neither. */
 export async function buildOf(against: string, { root, directory }: BuildPlace): Promise<Build> {
   const commit = await commitOf(root, against);
   if (commit !== undefined) return await buildRevision(commit, { root, directory });
@@ -33,7 +32,7 @@ export async function buildOf(against: string, { root, directory }: BuildPlace):
   return { name: `the build in ${against}`, binary };
 }
 
-/** The full name of the commit and its subject; undefined when there is none of that name. */
+/** The full commit hash; undefined if the revision does not exist. */
 async function commitOf(root: string, revision: string): Promise<string | undefined> {
   const args = ["-C", root, "rev-parse", "--quiet", "--verify", "--end-of-options", `${revision}^{commit}`];
   const output = await runInGroup("git", args).catch(() => "");
@@ -41,7 +40,7 @@ async function commitOf(root: string, revision: string): Promise<string | undefi
 }
 
 async function buildRevision(commit: string, { root, directory }: BuildPlace): Promise<Build> {
-  // A clone leaves no trace in the repository, as a worktree would that is not taken down in order.
+  // Unlike a worktree, a clone leaves no trace in the repository if it is not cleaned up.
   await runInGroup("git", ["clone", "--quiet", "--shared", "--no-checkout", root, directory]);
   await runInGroup("git", ["-C", directory, "checkout", "--quiet", "--detach", commit]);
   if (haveSamePackages(root, directory)) symlinkSync(join(root, "node_modules"), join(directory, "node_modules"));

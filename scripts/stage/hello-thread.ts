@@ -1,6 +1,6 @@
 /**
  * @module
- * The yardstick: a bare `node:http` server in a worker that answers 256 bytes with the headers of a node's answer.
+ * The baseline: a bare `node:http` server in a worker. It responds with 256 bytes and the same headers as a node.
  */
 
 import { createServer } from "node:http";

@@ -1,6 +1,6 @@
 /**
  * @module
- * The yardstick of the benches: a bare `node:http` server on a thread of its own.
+ * The baseline of the benchmarks: a bare `node:http` server on its own thread.
  */
 
 import { Worker } from "node:worker_threads";

@@ -1,6 +1,6 @@
 /**
  * @module
- * The plainest HTTP call over a kept connection: a status and a body, or null when the connection failed.
+ * A minimal HTTP call over a keep-alive connection.
  */
 
 import { type Agent, type IncomingHttpHeaders, request as startRequest } from "node:http";
@@ -20,7 +20,7 @@ export interface Call {
   readonly timeoutMs: number;
 }
 
-/** Why there was no answer; a refused connection has certainly sent nothing. */
+/** Why there was no response. After a refused connection, the request was certainly not sent. */
 export type NoAnswer = "refused" | "broken";
 
 export function call({ agent, method, url, body, headers: asked, timeoutMs }: Call): Promise<CallAnswer | NoAnswer> {

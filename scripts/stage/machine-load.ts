@@ -7,17 +7,17 @@ import { readFileSync } from "node:fs";
 import { availableParallelism, cpus } from "node:os";
 import { sleep } from "../../src/base/async/timer.ts";
 
-/** Others may take this share of the processors before figures are in doubt. */
+/** The share of CPU that other programs may use without a warning. */
 const quietShareMax = 0.1;
 const lookMs = 1_000;
-/** What /proc counts processor time in. */
+/** The unit of CPU time in /proc. */
 const msPerTick = 10;
 
 interface Times {
   readonly atMs: number;
-  /** Of all processors and programs. */
+  /** CPU time of all programs on all processors. */
   readonly busyMs: number;
-  /** Of this process and those that it started, once they have ended; NaN where the system does not tell. */
+  /** CPU time of this process and its exited children. NaN if the system does not report it. */
   readonly ownMs: number;
 }
 
@@ -25,8 +25,8 @@ export class MachineLoad {
   readonly #before: Times = timesNow();
 
   /**
-   * Which share of all processors other programs took since this was made, from 0 to 1. To be asked when everything that was
-   * started meanwhile has ended: only then does the system count its time as this process's. NaN when it is not known.
+   * The share of CPU, from 0 to 1, that other programs used since construction; NaN if unknown. Call it after all
+   * children have exited: only then is their time counted as this process's.
    */
   othersShare(): number {
     const { atMs, busyMs, ownMs } = timesNow();
@@ -35,7 +35,7 @@ export class MachineLoad {
   }
 }
 
-/** Looks for a second, before anything is started. */
+/** Samples the load for a second. Call it before starting anything. */
 export async function describeMachine(): Promise<string> {
   const load = new MachineLoad();
   await sleep(lookMs);
@@ -44,7 +44,7 @@ export async function describeMachine(): Promise<string> {
   return `machine: ${availableParallelism()} processors, Node.js ${process.version}, ${busy}${doubt(share)}`;
 }
 
-/** Empty when the machine was quiet, or nobody knows. */
+/** A warning if the machine was busy; empty if it was quiet or the load is unknown. */
 export function doubtAfter(share: number): string {
   return share > quietShareMax
     ? `other programs took ${percent(share)} of the processors meanwhile${doubt(share)}`
@@ -64,7 +64,7 @@ function timesNow(): Times {
   return { atMs: performance.now(), busyMs, ownMs: ownMs() };
 }
 
-/** User and system time of this process, and of its children that have ended, with theirs. */
+/** User and system time of this process and its exited descendants. */
 function ownMs(): number {
   let stat: string;
   try {
@@ -79,7 +79,7 @@ function ownMs(): number {
 /** What /proc counts processor time in. */
 const ticksPerSecond = 100;
 
-/** Milliseconds, of all its threads since it began; in steps of 10. NaN where the system does not tell, or the process is gone. */
+/** CPU time of all threads, in ms with a resolution of 10 ms. NaN without /proc, or if the process has exited. */
 export function processorMs(pid: number): number {
   let stat: string;
   try {
@@ -87,7 +87,7 @@ export function processorMs(pid: number): number {
   } catch {
     return Number.NaN;
   }
-  // The name of the program, which may hold anything, ends with the last parenthesis; user and system time follow.
+  // The program name may contain any character and ends at the last parenthesis. User and system time come after it.
   const [user = "0", system = "0"] = stat
     .slice(stat.lastIndexOf(")") + 2)
     .split(" ")

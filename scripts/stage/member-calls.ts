@@ -1,6 +1,6 @@
 /**
  * @module
- * What an operator does to the members: requests, and the command line.
+ * Membership operations as an operator runs them, over HTTP and through the command line.
  */
 
 import { binaryPath } from "../../src/cluster/package-files.ts";
@@ -11,11 +11,11 @@ const callMsMax = 40_000;
 export interface MemberView {
   readonly id: string;
   readonly role: "voter" | "learner";
-  /** It answered the leader within an election timeout. */
+  /** The member responded to the leader within an election timeout. */
   readonly healthy: boolean;
 }
 
-/** Empty when nobody answers. */
+/** Empty if the request fails. */
 export async function listMembers(url: string): Promise<readonly MemberView[]> {
   const answer = await fetch(`${url}/cluster/members`, { signal: AbortSignal.timeout(callMsMax) }).catch(() => null);
   if (answer?.status !== 200) return [];
@@ -23,7 +23,7 @@ export async function listMembers(url: string): Promise<readonly MemberView[]> {
   return members;
 }
 
-/** Gives the status, and the code of an error. */
+/** Returns the status, followed by the error code if there is one. */
 export async function post(url: string, body: object, timeout?: string): Promise<string> {
   const headers: Record<string, string> = timeout === undefined ? {} : { "balsa-timeout": timeout };
   const answer = await fetch(url, {

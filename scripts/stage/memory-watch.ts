@@ -1,7 +1,6 @@
 /**
  * @module
- * The most memory that nodes held while they were watched. Mapped files are counted apart, because the kernel takes that
- * memory back when it needs it.
+ * Samples the peak memory of nodes. Mapped files are counted separately, because the kernel can reclaim that memory.
  */
 
 import { readFileSync } from "node:fs";
@@ -9,7 +8,7 @@ import type { StagedNode } from "./stage.ts";
 
 const sampleMs = 50;
 
-/** The most that a node held of its own, and what it went through then. */
+/** A node's peak anonymous memory, and the phase in which it occurred. */
 export interface Held {
   readonly mebibytes: number;
   readonly phase: string;
@@ -30,7 +29,7 @@ export class MemoryWatch {
   readonly #mostMapped = new Map<StagedNode, number>();
   readonly #timer: NodeJS.Timeout;
 
-  /** What the nodes go through from now on. */
+  /** The current phase of the experiment. */
   phase = "at the beginning";
 
   constructor(nodes: readonly StagedNode[]) {
@@ -45,12 +44,12 @@ export class MemoryWatch {
     return this.#most.get(node) ?? { mebibytes: 0, phase: this.phase };
   }
 
-  /** What the node holds of its own now, in MiB. */
+  /** The node's current anonymous memory, in MiB. */
   held(node: StagedNode): number {
     return memoryOf(node.process.pid).own;
   }
 
-  /** Above what it was at first. */
+  /** Peak memory minus the first sample. */
   grownMiB(node: StagedNode): Memory {
     const first = this.#first.get(node) ?? none;
     const mapped = (this.#mostMapped.get(node) ?? 0) - first.mapped;

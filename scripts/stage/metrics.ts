@@ -1,17 +1,17 @@
 /**
  * @module
- * Reads single numbers and histograms from a node's Prometheus text, and what was added to one between two moments.
+ * Reads values and histograms from a node's Prometheus text, and computes quantiles between two scrapes.
  */
 
 /** Cumulative counts by upper bound, in the unit of the metric, ascending; the last bound is Infinity. */
 export type Histogram = ReadonlyMap<number, number>;
 
-/** Sums over all label sets. Throws when the node does not answer 200. */
+/** Sums over all label sets. Throws unless the status is 200. */
 export async function readHistogram(url: string, name: string): Promise<Histogram> {
   return parseHistogram(await metricsOf(url), name);
 }
 
-/** Of a metric without labels; NaN when there is none. Throws when the node does not answer 200. */
+/** The value of a metric without labels; NaN if it is missing. Throws unless the status is 200. */
 export async function readNumber(url: string, name: string): Promise<number> {
   const line = (await metricsOf(url)).split("\n").find((each) => each.startsWith(`${name} `));
   return Number(line?.slice(name.length + 1) ?? Number.NaN);
@@ -19,7 +19,7 @@ export async function readNumber(url: string, name: string): Promise<number> {
 
 async function metricsOf(url: string): Promise<string> {
   const answer = await fetch(`${url}/metrics`);
-  if (answer.status !== 200) throw new Error(`${url}/metrics answered ${answer.status}`);
+  if (answer.status !== 200) throw new Error(`${url}/metrics returned ${answer.status}`);
   return await answer.text();
 }
 
@@ -36,7 +36,7 @@ export function parseHistogram(text: string, name: string): Histogram {
 }
 
 export interface Quantile {
-  /** How many were added. */
+  /** The number of observations between the two scrapes. */
   readonly count: number;
   /** The upper bound of the bucket that holds the quantile; NaN when nothing was added. */
   readonly upperBound: number;

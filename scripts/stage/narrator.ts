@@ -1,6 +1,6 @@
 /**
  * @module
- * Says on stderr what a long experiment is doing, while it does it.
+ * Logs the progress of a long experiment to stderr.
  */
 
 import { withProgress } from "../../src/cluster/launch/progress.ts";
@@ -9,7 +9,7 @@ export type Say = (what: string) => void;
 
 const silenceMsMax = 20_000;
 
-/** Runs the work. Each thing that it says is a line with the time since the beginning; so is a long silence. */
+/** Runs `work`, and logs each of its messages with the elapsed time. Repeats the last message after a long silence. */
 export async function narrated<T>(work: (say: Say) => Promise<T>): Promise<T> {
   const startedAt = performance.now();
   let last = "starting";
@@ -18,7 +18,7 @@ export async function narrated<T>(work: (say: Say) => Promise<T>): Promise<T> {
     const seconds = Math.floor((performance.now() - startedAt) / 1_000);
     process.stderr.write(`  ${String(seconds).padStart(4)} s  ${what}\n`);
     clearTimeout(silence);
-    // A terminal shows the time at its last line.
+    // On a terminal, the last line already shows the time.
     if (!process.stderr.isTTY) silence = setTimeout(() => write(`still: ${last}`), silenceMsMax).unref();
   };
   const say: Say = (what) => {

@@ -1,15 +1,15 @@
 /**
  * @module
- * Ports of loopback that are free now.
+ * Finds free loopback ports.
  */
 
 import { createServer, type Server } from "node:net";
 
-/** Below the range from which systems take the ports of outgoing connections: one of those cannot get in between. */
+/** Below the ephemeral port range, so that no outgoing connection takes a port before the node binds it. */
 const portsFrom = 20_000;
 const portsTo = 32_000;
 
-/** All different. Somebody else may take one in between: then the node that wanted it says so. */
+/** Distinct ports. Another process may take one before it is used; the node then reports the conflict. */
 export async function freePorts(count: number): Promise<readonly number[]> {
   const ports = new Set<number>();
   for (let attempt = 0; ports.size < count; attempt++) {
@@ -20,7 +20,7 @@ export async function freePorts(count: number): Promise<readonly number[]> {
   return [...ports];
 }
 
-/** The first of `count` ports in a row that are all free. */
+/** The first of `count` consecutive free ports. */
 export async function freePortRow(count: number): Promise<number> {
   for (let attempt = 0; attempt < 50; attempt++) {
     const [first = 0] = await freePorts(1);
@@ -36,7 +36,7 @@ async function isFree(port: number): Promise<boolean> {
   try {
     await listen(server, port);
   } catch {
-    return false; // Whatever the reason, it cannot be had.
+    return false; // Any error means that the port is unusable.
   }
   await close(server);
   return true;

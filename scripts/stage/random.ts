@@ -1,6 +1,6 @@
 /**
  * @module
- * Draws that one seed repeats.
+ * Seeded random numbers.
  */
 
 export class Random {
@@ -10,7 +10,7 @@ export class Random {
     this.#state = seed | 0;
   }
 
-  /** From 0 to below 1, by mulberry32. */
+  /** A number in [0, 1), from mulberry32. */
   next(): number {
     this.#state = (this.#state + 0x6d2b79f5) | 0;
     let mixed = Math.imul(this.#state ^ (this.#state >>> 15), 1 | this.#state);
@@ -18,12 +18,12 @@ export class Random {
     return ((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32;
   }
 
-  /** A whole number from 0 to below `bound`. */
+  /** An integer in [0, bound). */
   below(bound: number): number {
     return Math.floor(this.next() * bound);
   }
 
-  /** One of `from`, which are not empty. */
+  /** A random element of `from`, which must not be empty. */
   pick<T>(from: readonly T[]): T {
     const at = this.below(from.length);
     if (from.length === 0) throw new RangeError("nothing to pick from");
@@ -35,11 +35,11 @@ export class Random {
   }
 }
 
-/** Counts who had how many turns. */
+/** Picks names at random, but each equally often. */
 export class Turns {
   readonly #times = new Map<string, number>();
 
-  /** One of those that had the fewest. */
+  /** One of the names that have been picked least often. */
   next(names: readonly string[], random: Random): string {
     const timesOf = (name: string): number => this.#times.get(name) ?? 0;
     const least = Math.min(...names.map(timesOf));

@@ -1,7 +1,7 @@
 /**
  * @module
- * Real nodes on this machine for experiments and measurements: started by the command line, ended by their pids,
- * their directories removed, whichever way the program ends.
+ * Runs real node processes for experiments and benchmarks. However the program exits, it kills them and removes their
+ * directories.
  */
 
 import { mkdtempSync, rmSync } from "node:fs";
@@ -23,7 +23,7 @@ export interface StatusView {
   readonly revision: number;
 }
 
-/** Stands between a node's raft port and its peers, and gives the port that they are to use instead. */
+/** Puts a proxy in front of a node's raft port, and returns the port that peers must dial. */
 export type Between = (id: string, raftPort: number) => Promise<number>;
 
 interface Ports {
@@ -44,20 +44,20 @@ interface Place {
   readonly onLog?: (line: string) => void;
 }
 
-/** Where a node is put: `host:port` each, more arguments of `serve`, and a command that runs it. */
+/** Describes a node: its addresses as `host:port`, extra arguments for `serve`, and a wrapper command. */
 export interface Site {
   readonly id: string;
   readonly http: string;
   readonly raft: string;
   readonly args: readonly string[];
   readonly within: readonly string[];
-  /** Default: a directory of the stage. */
+  /** Default: a directory inside the stage's. */
   readonly data?: string;
-  /** Each line that it writes to stderr. */
+  /** Called with each line that the node writes to stderr. */
   readonly onLog?: (line: string) => void;
 }
 
-/** A node with a fixed place: directory and ports stay when its process goes and another takes its place. */
+/** A node whose directory and ports stay the same across restarts of its process. */
 export class StagedNode {
   readonly id: string;
   readonly url: string;
@@ -83,7 +83,10 @@ export class StagedNode {
     return this.#process;
   }
 
-  /** Resolves when it is ready; `begin` is needed on an empty directory only. `binary`: another build's command line. */
+  /**
+   * Resolves when the node is ready. Only an empty directory needs `--bootstrap` or `--join`. `binary` selects another
+   * build.
+   */
   async start(begin: readonly string[] = [], binary?: string): Promise<void> {
     if (this.#process !== undefined) this.say(`${this.id} starts again`);
     const args = [...this.#args, ...begin];
@@ -114,12 +117,12 @@ export class StagedNode {
     await this.process.stop(stopMsMax);
   }
 
-  /** To who watches the experiment. */
+  /** Logs a progress message. */
   say(what: string): void {
     this.#stage.say(what);
   }
 
-  /** Null when it does not answer within a second. */
+  /** Null if the node does not respond within a second. */
   async status(): Promise<StatusView | null> {
     const answer = await fetch(`${this.url}/status`, { signal: AbortSignal.timeout(1_000) }).catch(() => null);
     if (answer?.status !== 200) return null;
@@ -135,7 +138,7 @@ export class Stage {
   readonly #onExit = (): void => this.#clear();
   readonly #onSignal = (): void => process.exit(130);
 
-  /** Tells whoever watches what is done. */
+  /** Logs a progress message. */
   readonly say: Say;
 
   /** `binary` is the compiled command line that its nodes run. */
@@ -152,7 +155,7 @@ export class Stage {
     return child;
   }
 
-  /** `count` nodes of one cluster to be, none of them started. Their peers reach them by `between` when it is given. */
+  /** Creates `count` nodes for one cluster without starting them. With `proxy`, their peers connect through it. */
   async places(count: number, between?: Between): Promise<readonly StagedNode[]> {
     const ports = await freePorts(count * 2);
     const directory = join(this.directory, `cluster-${++this.#clusters}`);
@@ -165,19 +168,19 @@ export class Stage {
     return nodes;
   }
 
-  /** `count` nodes of one cluster, all ready. */
+  /** Starts a cluster of `count` nodes, and resolves when all are ready. */
   async cluster(count: number, between?: Between): Promise<readonly StagedNode[]> {
     this.say(`starting ${count === 1 ? "a node" : `${count} nodes`}`);
     return await startAll(await this.places(count, between));
   }
 
-  /** The same at these sites, one a node. */
+  /** Like `cluster`, with one node per spec. */
   async clusterAt(sites: readonly Site[]): Promise<readonly StagedNode[]> {
     this.say(`starting ${sites.length} nodes`);
     return await startAll(this.placesAt(sites));
   }
 
-  /** The same, none of them started. */
+  /** Creates one node per spec without starting it. */
   placesAt(sites: readonly Site[]): readonly StagedNode[] {
     const directory = join(this.directory, `cluster-${++this.#clusters}`);
     return sites.map(({ id, http, raft, args, within, data = join(directory, id), onLog = () => undefined }) => {
@@ -186,7 +189,7 @@ export class Stage {
     });
   }
 
-  /** Ends every process that is left and removes the directory. */
+  /** Kills all remaining processes and removes the directory. */
   async close(): Promise<void> {
     for (const child of this.#processes) child.signal("SIGKILL");
     await Promise.all(this.#processes.map((child) => child.ended));
@@ -209,7 +212,7 @@ export class Stage {
   }
 }
 
-/** The first begins the cluster, the others join it. */
+/** The first node bootstraps the cluster, and the others join it. */
 async function startAll(nodes: readonly StagedNode[]): Promise<readonly StagedNode[]> {
   const [first, ...others] = nodes;
   if (first === undefined) return [];
@@ -218,7 +221,7 @@ async function startAll(nodes: readonly StagedNode[]): Promise<readonly StagedNo
   return nodes;
 }
 
-/** The node that leads, once a majority of those that run agree on it. Throws when nobody does within `withinMs`. */
+/** The leader, once a majority of `nodes` agrees on it. Throws if that takes longer than `withinMs`. */
 export async function leaderOf(nodes: readonly StagedNode[], withinMs = 15_000): Promise<StagedNode> {
   const found = await until(withinMs, async () => {
     const views = await Promise.all(nodes.map((node) => node.status()));
@@ -237,7 +240,7 @@ export async function newestTerm(nodes: readonly StagedNode[]): Promise<number> 
   return Math.max(...views.map((view) => view?.term ?? 0));
 }
 
-/** Asks every 10 ms until the answer is something; undefined when it never is. */
+/** Polls every 10 ms until `probe` returns a value. Undefined on timeout. */
 export async function until<T>(withinMs: number, ask: () => Promise<T | undefined>): Promise<T | undefined> {
   const deadline = performance.now() + withinMs;
   while (performance.now() < deadline) {

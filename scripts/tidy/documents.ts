@@ -1,6 +1,6 @@
 /**
  * @module
- * Documents, and the comments that cite them, name only files and headings that exist.
+ * Checks that documents, and comments that cite them, name only files and headings that exist.
  */
 
 import { posix } from "node:path";
@@ -11,19 +11,22 @@ export interface Flaw {
   readonly why: string;
 }
 
-/** Where the text of a file is found: undefined when there is no such file, "" for what is no document. */
+/** Returns a file's text: undefined if the file does not exist, "" if it is not a document. */
 export type ReadFile = (path: string) => string | undefined;
 
 const lineWidthMax = 120;
 const sentenceWordsMax = 40;
-/** Whose prose is not held to these two. */
+/** Files that are exempt from these two limits. */
 const unedited = /^scripts\//;
 /** `[words](target#anchor)`; either part of the target may be missing. */
 const link = /\]\((?<target>[^)#\s]*)(?:#(?<anchor>[^)\s]*))?\)/g;
-/** A page under `docs`, or one in capitals like the README; then perhaps `, "Heading"`, which may go on in the comment's next line. */
+/**
+ * A page under `docs`, or one in capitals like the README. An optional `, "Heading"` follows, which may wrap to the
+ * next line.
+ */
 const citation = /(?<![\w./-])(?<path>(?:docs\/[\w./-]+|[A-Z]{3,})\.md)(?:,[\s*/]+"(?<heading>[^"]+)")?/g;
 
-/** Links to what is not there, and prose that is hard to read. `file` is relative to the root. */
+/** Finds broken links, and prose that is hard to read. `file` is relative to the root. */
 export function flawsOfDocument(file: string, text: string, read: ReadFile): readonly Flaw[] {
   const flaws: Flaw[] = [];
   for (const { line, content } of proseOf(text)) {
@@ -37,7 +40,7 @@ export function flawsOfDocument(file: string, text: string, read: ReadFile): rea
   return unedited.test(file) ? flaws : [...flaws, ...clumsyProse(text)];
 }
 
-/** Lines that are too wide for a terminal, and sentences that are too long to be read once. Tables are left out. */
+/** Finds lines that are too wide and sentences that are too long. Skips tables. */
 function* clumsyProse(text: string): Generator<Flaw> {
   let paragraph = { line: 1, content: "" };
   for (const { line, content } of [...proseOf(text), { line: 0, content: "" }]) {
@@ -60,8 +63,8 @@ function* clumsyProse(text: string): Generator<Flaw> {
 }
 
 /**
- * Citations in comments and messages; of tests, which make up pages, in comments alone. A page without a folder is
- * looked for beside the file, too.
+ * Checks citations in comments and messages. In tests, which invent pages, only comments are checked. A page without a
+ * folder is also looked up next to the file.
  */
 export function flawsOfCitations(file: string, text: string, read: ReadFile): readonly Flaw[] {
   const flaws: Flaw[] = [];
@@ -102,7 +105,7 @@ function headingsOf(text: string): readonly string[] {
   });
 }
 
-/** As GitHub makes them: the second heading of one name ends in `-1`. */
+/** Anchors as GitHub generates them: the second heading with the same name ends in `-1`. */
 function anchorsOf(text: string): ReadonlySet<string> {
   const anchors = new Set<string>();
   for (const heading of headingsOf(text)) {

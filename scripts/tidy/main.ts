@@ -1,7 +1,7 @@
 /**
  * @module
- * The tidy check of `npm run check`: what neither compiler, formatter nor linter looks at. Prints `file:line: why`,
- * exits 1 when there is anything to print.
+ * The tidy step of `npm run check`: rules that the compiler, formatter and linter do not cover. Prints `file:line: why`
+ * for each violation, and exits 1 if there is one.
  */
 
 import { existsSync, readdirSync, readFileSync } from "node:fs";
@@ -27,13 +27,13 @@ export interface Complaint {
 interface Forbidden {
   readonly pattern: RegExp;
   readonly why: string;
-  /** Whether comments are looked at too. */
+  /** Whether comments are checked too. */
   readonly inProse: boolean;
   /** Default: all. */
   readonly files?: RegExp;
 }
 
-/** Written so that this file does not complain of itself. */
+/** The patterns are written so that this file does not match them. */
 const forbidden: readonly Forbidden[] = [
   { pattern: /\bTO[D]O\b|\bFIX[M]E\b|\bXX[X]\b/, why: "something left for later", inProse: true },
   { pattern: /\bas[ ]any\b|:[ ]any\b|<[a]ny>/, why: "an any", inProse: false },
@@ -85,7 +85,10 @@ export function crowdedFolders(files: readonly string[]): readonly Complaint[] {
     .map(([file, count]) => ({ file, line: 1, why: `${count} files; a folder has at most ${folderFilesMax}` }));
 }
 
-/** What opens a function, as Biome lays it out: a declaration, a method, an arrow, or the end of a long signature. */
+/**
+ * The first line of a function body, as Biome formats it: a declaration, a method, an arrow, or the end of a long
+ * signature.
+ */
 const opening =
   /^(\s*)(?!.*\b(?:describe|describeEachWay|it|before|after)\()(?:.*\bfunction\b.*|.*=>|[#\w].*\(.*\)[^=]*|\)[^=;]*) \{$/;
 const control = /^\s*(?:\} )?(?:if|for|while|switch|else|do|try|catch|finally|class|interface|return)\b/;

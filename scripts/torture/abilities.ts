@@ -1,6 +1,6 @@
 /**
  * @module
- * What this machine offers for breaking disks, found out by trying.
+ * Probes which kinds of disk fault this machine can inject.
  */
 
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -11,29 +11,29 @@ import { messageOf } from "../../src/base/errors/caught.ts";
 import { runSync } from "../stage/child.ts";
 import { LoopDisk } from "./loop-disk.ts";
 
-/** The source beside this file's own, which stays where it is when the project is compiled. */
+/** The C source stays in `scripts`; the build does not copy it to `dist`. */
 const source = fileURLToPath(new URL("../../../scripts/torture/disk-faults.c", import.meta.url));
 
 export const abilityNames = ["loop disks", "disk faults", "owners", "file limits"] as const;
 export type Ability = (typeof abilityNames)[number];
 
 export interface Abilities {
-  /** Why each is missing. */
+  /** The reason for each missing capability. */
   readonly missing: ReadonlyMap<Ability, string>;
-  /** What a node is preloaded with, where disk faults are possible. */
+  /** The LD_PRELOAD library that injects disk faults. */
   readonly library: string;
 }
 
-/** For damages that need none. */
+/** For damages that need no capability. */
 export const noAbilities: Abilities = {
   missing: new Map(abilityNames.map((name) => [name, "not asked for"])),
   library: "",
 };
 
-/** A node runs with these before its command, so that root's files are not open to it whoever owns them. */
+/** A command prefix that makes file permissions apply to a node even if it runs as root. */
 export const withoutOverride = ["setpriv", "--bounding-set", "-dac_override,-dac_read_search"] as const;
 
-/** `directory`: where the library for disk faults goes. `hasOwnMounts`: whether nobody else sees what is mounted here. */
+/** `directory` receives the disk fault library. `hasOwnMounts`: whether this process has a private mount namespace. */
 export function probe(directory: string, hasOwnMounts: boolean): Abilities {
   const library = join(directory, "disk-faults.so");
   const missing = new Map<Ability, string>();

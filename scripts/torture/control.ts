@@ -1,6 +1,6 @@
 /**
  * @module
- * What shows that power cuts are some: after one, a node whose syncs do nothing must have lost what it acknowledged.
+ * The control experiment for power cuts: a node whose syncs do nothing must lose acknowledged writes in one.
  */
 
 import { sleep } from "../../src/base/async/timer.ts";

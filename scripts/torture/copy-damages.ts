@@ -1,6 +1,6 @@
 /**
  * @module
- * What restores and mix-ups do to a node's directory: older copies, other nodes' data, two at once, nothing.
+ * Damage from restores and mix-ups: an older copy, another node's data, two nodes with one id, an empty directory.
  */
 
 import { cpSync, existsSync, readdirSync, renameSync, rmSync } from "node:fs";
@@ -10,13 +10,13 @@ import { freePorts } from "../stage/ports.ts";
 import type { KeptNode } from "./kept-node.ts";
 import type { Damage, Inflicted, Scene } from "./scene.ts";
 
-/** In which others write more. */
+/** The age of the older copy. Writes continue during this time. */
 const olderByMs = 1_000;
-/** In which nodes that have forgotten could elect each other. */
+/** Long enough for nodes with lost data to elect a leader among themselves. */
 const aloneMs = 8_000;
 const twiceMs = 5_000;
 const crashesMax = 2;
-/** A refill begins about ten election timeouts after the start. */
+/** A resync starts about ten election timeouts after startup. */
 const crashWithinMs = 14_000;
 
 export function removeAll(directory: string): string {
@@ -24,7 +24,7 @@ export function removeAll(directory: string): string {
   return "everything";
 }
 
-/** `part`: of the directory. */
+/** `part` is the part of the data directory to roll back. */
 export function olderCopy(part: "." | "log" | "state"): Damage["inflict"] {
   return async (scene) => {
     const { node } = scene;
@@ -38,8 +38,8 @@ export function olderCopy(part: "." | "log" | "state"): Damage["inflict"] {
 }
 
 /**
- * What the leader and this node have acknowledged together is known to nobody else; then this node forgets it, and the
- * leader is away. Do the others know more than the copy?
+ * Only the leader and this node have some acknowledged writes. Then this node is rolled back while the leader is down.
+ * `others` sets whether the lagging nodes have more than the old copy.
  */
 export function olderCopyAmongLaggards(others: "know more" | "know less"): Damage["inflict"] {
   return async (scene) => {
@@ -70,7 +70,7 @@ export async function directoryOfAnotherNode(scene: Scene): Promise<Inflicted> {
   return await swap(node, copy, `that of ${other.id}`);
 }
 
-/** A node of the same name, in a cluster of the same size, of which no other runs. */
+/** Uses the directory of a node with the same id from a stopped cluster of the same size. */
 export async function directoryOfAnotherCluster({ stage, node, nodes }: Scene): Promise<Inflicted> {
   const strangers = await stage.cluster(nodes.length);
   const stranger = strangers.find(({ id }) => id === node.id) ?? strangers[0];
@@ -80,7 +80,7 @@ export async function directoryOfAnotherCluster({ stage, node, nodes }: Scene): 
   return await swap(node, copy, "of a cluster that does not run");
 }
 
-/** Somebody starts a copy of the directory elsewhere, under the same id, while the node runs. */
+/** Starts a second node with the same id on a copy of the directory, while the first one runs. */
 export async function twoAtOnce(scene: Scene): Promise<Inflicted> {
   const { stage, node } = scene;
   const copy = await copyOf(scene, node);
@@ -96,7 +96,7 @@ export async function twoAtOnce(scene: Scene): Promise<Inflicted> {
   return { what, hit: [node] };
 }
 
-/** Its log is lost, and it is killed at random moments of what follows. */
+/** Deletes the node's log, then kills the node at random times during its resync. */
 export async function crashWhileHealing(scene: Scene): Promise<Inflicted> {
   const { node, random } = scene;
   await node.staged.kill();
@@ -113,7 +113,7 @@ export async function crashWhileHealing(scene: Scene): Promise<Inflicted> {
   return { what: `killed after ${after.join(", then after ")}`, hit: [node] };
 }
 
-/** As it is now, at rest; the node runs again when it resolves, and votes. */
+/** Stops the node and copies its directory. Resolves when the node has restarted and is a voter again. */
 async function copyOf(scene: Scene, node: KeptNode, heardBy?: readonly KeptNode[]): Promise<string> {
   const copy = `${node.staged.data}.copy`;
   await node.staged.kill();
@@ -129,7 +129,7 @@ function putBack(copy: string, { staged }: KeptNode, part: string): void {
   rmSync(copy, { recursive: true, force: true });
 }
 
-/** The right directory is still there, for who is told that this is the wrong one. */
+/** Swaps in a wrong directory. The correct one is saved for the repair. */
 async function swap(node: KeptNode, wrong: string, what: string): Promise<Inflicted> {
   const { data } = node.staged;
   const right = `${data}.right`;

@@ -1,6 +1,6 @@
 /**
  * @module
- * Everything that is done to nodes' directories and disks: the one table behind `npm run torture` and `prove -- heal`.
+ * All kinds of damage to directories and disks, for `npm run torture` and `prove -- heal`.
  */
 
 import * as copies from "./copy-damages.ts";
@@ -9,7 +9,7 @@ import { type FileHarm, fileHarmNames, harmFile, removeFolders, takeBack } from 
 import type { Damage, Scene } from "./scene.ts";
 
 export const damages: readonly Damage[] = [
-  // Shows what a mere restart takes, and that it is not taken for a damage.
+  // The baseline: shows how long a plain restart takes, and that it is not mistaken for damage.
   { name: "none: kill -9 alone", target: "nothing", needs: [], inflict: atRest(() => "nothing") },
   ...fileHarmNames.map(fileDamage),
   {
@@ -40,7 +40,7 @@ export const damages: readonly Damage[] = [
     inflict: copies.olderCopyAmongLaggards("know more"),
   },
   {
-    name: "an older copy, and nobody who runs knows more",
+    name: "an older copy, and no running node knows more",
     target: "directory",
     needs: [],
     isUnnoticeable: true,
@@ -76,7 +76,7 @@ export const damages: readonly Damage[] = [
   },
   { name: "a power cut of one node", target: "machine", needs: ["loop disks"], inflict: disks.powerCut("one") },
   { name: "a power cut of all nodes", target: "machine", needs: ["loop disks"], inflict: disks.powerCut("all") },
-  { name: "crashes while it is refilled", target: "healing", needs: [], inflict: copies.crashWhileHealing },
+  { name: "crashes during a resync", target: "healing", needs: [], inflict: copies.crashWhileHealing },
 ];
 
 function fileDamage(harm: FileHarm): Damage {
@@ -92,7 +92,7 @@ function fileDamage(harm: FileHarm): Damage {
   };
 }
 
-/** Between a kill -9 and the next start. */
+/** Applies the damage between a kill -9 and the next start. */
 function atRest(harm: (scene: Scene) => string): Damage["inflict"] {
   return async (scene) => {
     const { node } = scene;

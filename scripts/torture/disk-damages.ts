@@ -1,6 +1,6 @@
 /**
  * @module
- * What disks do to nodes that run: they fill up, fail, hang, and lose their power.
+ * Disk faults under running nodes: disks that fill up, fail, hang or lose power.
  */
 
 import { readdirSync } from "node:fs";
@@ -27,7 +27,7 @@ async function fill(scene: Scene, nodes: readonly KeptNode[]): Promise<Inflicted
   return { what: `for ${lastsMs / 1_000} s`, hit: nodes };
 }
 
-/** Until the machine is started anew. */
+/** The disk stays read-only until a simulated reboot. */
 export async function readOnlyDisk(scene: Scene): Promise<Inflicted> {
   const { node } = scene;
   node.disk?.becomeReadOnly();
@@ -38,13 +38,13 @@ export async function readOnlyDisk(scene: Scene): Promise<Inflicted> {
   return { what: `for ${lastsMs / 1_000} s`, hit: [node] };
 }
 
-/** All that it has open stays open. */
+/** Lowers the file descriptor limit. Files that are open stay open. */
 export async function noFilesLeft(scene: Scene): Promise<Inflicted> {
   const { node } = scene;
   const { pid } = node.staged.process;
   const open = readdirSync(`/proc/${pid}/fd`).length;
   const limit = (soft: string): void => {
-    // It may have ended.
+    // The process may have exited.
     if (node.staged.process.pid === pid && node.isRunning) {
       runSync("prlimit", "--pid", `${pid}`, `--nofile=${soft}:`);
     }
@@ -74,10 +74,10 @@ export function powerCut(of: "one" | "all"): Damage["inflict"] {
   };
 }
 
-/** All at one moment; then they are started again on what was on their disks. */
+/** Cuts the power of all `nodes` at once, then restarts them from what was on their disks. */
 export async function cutPowerOf(nodes: readonly KeptNode[]): Promise<void> {
   for (const { staged } of nodes) staged.process.signal("SIGSTOP");
-  await sleep(50); // What they had begun is done.
+  await sleep(50); // Let system calls in progress finish.
   const restores = nodes.map(({ disk }) => disk?.cutPower());
   await Promise.all(nodes.map(({ staged }) => staged.kill()));
   for (const restore of restores) await restore?.();

@@ -1,17 +1,17 @@
 /**
  * @module
- * What `disk-faults.c` does to the writes and syncs of one node, switched from here.
+ * Controls the faults that `disk-faults.c` injects into one node's writes and syncs.
  */
 
 import { closeSync, openSync, writeSync } from "node:fs";
 
 export interface Faults {
-  /** Each write and sync takes longer by so much. */
+  /** The delay added to each write and sync. */
   readonly delayMs?: number;
   /** How many fail from now on; -1: all. */
   readonly syncs?: number;
   readonly writes?: number;
-  /** Syncs do nothing, and say that they are done. */
+  /** Syncs do nothing but report success. */
   readonly ignoresSyncs?: boolean;
 }
 
@@ -19,19 +19,19 @@ export class DiskFaults {
   readonly #library: string;
   readonly #file: string;
 
-  /** `file` is made. */
+  /** Creates `file`. */
   constructor(library: string, file: string) {
     this.#library = library;
     this.#file = file;
     this.set({});
   }
 
-  /** To stand before a node's command. */
+  /** The prefix for a node's command. */
   get within(): readonly string[] {
     return ["env", `LD_PRELOAD=${this.#library}`, `BALSA_DISK_FAULTS=${this.#file}`];
   }
 
-  /** In force at once; what is left out ends. */
+  /** Takes effect immediately. Omitted faults are turned off. */
   set({ delayMs = 0, syncs = 0, writes = 0, ignoresSyncs = false }: Faults): void {
     const fields = Int32Array.of(delayMs, syncs, writes, ignoresSyncs ? 1 : 0);
     const file = openSync(this.#file, "a+");

@@ -1,6 +1,6 @@
 /**
  * @module
- * What disks and people do to the files and folders of a node's directory while the node does not run.
+ * Damage to the files and folders of a stopped node.
  */
 
 import {
@@ -41,7 +41,10 @@ const harms: Readonly<Record<FileHarm, (path: string, random: Random) => void>> 
   },
 };
 
-/** Does it to a file of the kind whose turn it is: of `state/#/#.ldb`, with `#` for each number. Gives its name. */
+/**
+ * Damages a file of the kind that has been picked least, and returns its name. A kind is a path with `#` for numbers:
+ * `state/#/#.ldb`.
+ */
 export function harmFile(harm: FileHarm, directory: string, random: Random, turns: Turns): string {
   const isPossible = ({ isDirectory, bytes }: Content): boolean => !isDirectory && (bytes > 0 || harm === "missing");
   const files = contentsOf(directory).filter(isPossible);
@@ -51,7 +54,7 @@ export function harmFile(harm: FileHarm, directory: string, random: Random, turn
   return name;
 }
 
-/** Removes that many folders; gives their names. */
+/** Removes `count` folders and returns their names. */
 export function removeFolders(count: number, directory: string, random: Random, turns: Turns): string {
   const removed: string[] = [];
   while (removed.length < count) {
@@ -65,14 +68,14 @@ export function removeFolders(count: number, directory: string, random: Random, 
   return removed.join(", ");
 }
 
-/** What `owned by somebody else` did, undone. */
+/** Undoes the damage `owned by somebody else`. */
 export function takeBack(directory: string): void {
   const { uid, gid } = statSync(directory);
   for (const { name } of contentsOf(directory)) chownSync(join(directory, name), uid, gid);
 }
 
 interface Content {
-  /** From the directory on. */
+  /** Relative to the directory. */
   readonly name: string;
   readonly isDirectory: boolean;
   readonly bytes: number;

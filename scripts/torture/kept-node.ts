@@ -1,6 +1,6 @@
 /**
  * @module
- * A node as a service manager keeps it: always the same command, started again when it ends.
+ * A node as a service manager runs it: always with the same command, and restarted when it exits.
  */
 
 import { rmSync } from "node:fs";
@@ -12,11 +12,11 @@ import type { LoopDisk } from "./loop-disk.ts";
 
 export interface Keeping {
   readonly staged: StagedNode;
-  /** What its unit file would say beside its addresses: how to begin, and its peers. */
+  /** The arguments of its unit file other than addresses: `--bootstrap` or `--join`, and its peers. */
   readonly args: readonly string[];
-  /** Every line that it has written to stderr, by all of its processes. */
+  /** All its stderr lines, across restarts. */
   readonly lines: readonly string[];
-  /** Undefined where none can be mounted. */
+  /** Undefined if this machine cannot mount loop disks. */
   readonly disk: LoopDisk | undefined;
   readonly faults: DiskFaults | undefined;
 }
@@ -41,7 +41,7 @@ export class KeptNode implements Keeping {
     return this.staged.id;
   }
 
-  /** Did its present process say that it is ready? */
+  /** Whether the current process has reported that it is ready. */
   get wasReady(): boolean {
     return this.#wasReady;
   }
@@ -50,14 +50,14 @@ export class KeptNode implements Keeping {
     return this.staged.process.running;
   }
 
-  /** Does not wait until it is ready: that may take a refill. */
+  /** Does not wait for readiness, which may take a resync. */
   start(): void {
-    // What it notes of earlier healings: here a day is short.
+    // Forget earlier resyncs: the test causes more of them than a node allows in a day.
     rmSync(join(this.staged.data, "healing.json"), { force: true });
     this.startAsIs();
   }
 
-  /** Leaves what it has noted of a healing that was cut off. */
+  /** Starts the node and keeps `healing.json`, so that an interrupted resync continues. */
   startAsIs(): void {
     this.#wasReady = false;
     this.staged.start(this.args).catch(() => undefined);
@@ -70,7 +70,7 @@ export class KeptNode implements Keeping {
     );
   }
 
-  /** Is it a voter that answers its leader, by what one of `others` says? */
+  /** Whether one of `others` lists this node as a healthy voter. */
   async votes(others: readonly KeptNode[]): Promise<boolean> {
     if (!this.#wasReady) return false;
     const status = await this.staged.status();

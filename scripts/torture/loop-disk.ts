@@ -1,8 +1,8 @@
 /**
  * @module
- * A node's own disk: an ext4 file system in a file. It can be filled, fail, and lose its power.
+ * A node's own disk: an ext4 file system in a file. It can fill up, fail, and lose power.
  *
- * It is mounted in the namespace of this process alone, and so is gone with it, however that ends.
+ * It is mounted in this process's private namespace, so it disappears however the process exits.
  */
 
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, statfsSync, writeFileSync } from "node:fs";
@@ -10,7 +10,7 @@ import { basename, join } from "node:path";
 import { runSync } from "../stage/child.ts";
 import { until } from "../stage/stage.ts";
 
-/** What nobody syncs stays in memory for ten minutes. */
+/** Unsynced data stays in memory for ten minutes. */
 const mountOptions = "loop,commit=600,errors=remount-ro";
 const controlBytes = 64 * 1024;
 
@@ -19,7 +19,7 @@ export class LoopDisk {
   readonly path: string;
   readonly #image: string;
 
-  /** `path` is made; the image lies beside it. */
+  /** Creates `path`, and the image file next to it. */
   constructor(path: string, mebibytes: number) {
     this.path = path;
     this.#image = `${path}.img`;
@@ -29,14 +29,14 @@ export class LoopDisk {
     this.#mount();
   }
 
-  /** Another program takes all that is free. */
+  /** Uses up all free space, as another program might. */
   fill(): void {
     const { bavail, bsize } = statfsSync(this.path);
     for (let bytes = bavail * bsize; bytes >= bsize; bytes = Math.floor(bytes / 2)) {
       try {
         runSync("fallocate", "-l", `${bytes}`, join(this.path, `taken-${bytes}`));
       } catch {
-        // Some of it is needed for the file's own map.
+        // The file's own metadata needs some of the space.
       }
     }
   }
@@ -45,7 +45,7 @@ export class LoopDisk {
     runSync("sh", "-c", `rm -f '${this.path}'/taken-*`);
   }
 
-  /** The kernel meets an error in the file system, and makes it read-only at once. */
+  /** Triggers a file system error, so that the kernel remounts it read-only. */
   becomeReadOnly(): void {
     const mounted = readFileSync("/proc/self/mounts", "utf8")
       .split("\n")
@@ -54,15 +54,15 @@ export class LoopDisk {
     writeFileSync(`/sys/fs/ext4/${device}/trigger_fs_error`, "torture");
   }
 
-  /** As after a reboot. Nothing may use it. */
+  /** Simulates a reboot. The disk must not be in use. */
   async remount(): Promise<void> {
     await this.#unmount();
     this.#mount();
   }
 
   /**
-   * What would be on the disk if the power failed now: all that was synced. Whoever writes to it has to stand still.
-   * Gives what puts that in place of the disk, once nothing uses it; it throws when something unsynced has survived.
+   * Copies the image as a power cut would leave it: only synced data. Writers must be paused. Returns a function that
+   * replaces the disk with the copy once it is unused, and throws if unsynced data survived.
    */
   cutPower(): () => Promise<void> {
     const copy = `${this.#image}.cut`;

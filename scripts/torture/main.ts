@@ -24,7 +24,7 @@ const usage = `npm run torture [-- --minutes M --seed S --nodes 3|5 --only TEXT]
   --only     those damages whose name has this text:
 ${damages.map(({ name }) => `             ${name}\n`).join("")}`;
 
-/** Mounts below it are seen by nobody else, and are gone with the process. */
+/** A private mount namespace, whose mounts disappear with the process. */
 const ownMounts = ["unshare", "--mount", "--propagation", "private"] as const;
 const isInside = "BALSA_OWN_MOUNTS";
 
@@ -57,7 +57,7 @@ function parse(args: readonly string[]): Options | "help" {
   return { minutes, seed, nodes, only };
 }
 
-/** The same command in a mount namespace of its own; the signals of this process are its too. */
+/** Reruns this command in a private mount namespace, and forwards signals to it. */
 async function runInside(): Promise<number> {
   const [program, ...args] = [...ownMounts, process.execPath, fileURLToPath(import.meta.url), ...process.argv.slice(2)];
   const env = { ...process.env, [isInside]: "1" };
@@ -69,7 +69,7 @@ async function runInside(): Promise<number> {
   });
 }
 
-/** Gives the exit code: 1 when something acknowledged was lost, or a node neither came back nor said what to do. */
+/** Returns the exit code: 1 if an acknowledged write was lost, or a node neither recovered nor gave advice. */
 async function torture(options: Options): Promise<number> {
   process.stderr.write(`${await describeMachine()}\nseed ${options.seed}\n`);
   const findings = await narrated((say) => run(options, new Stage(undefined, say)));
@@ -77,7 +77,7 @@ async function torture(options: Options): Promise<number> {
   return isSound(findings) ? 0 : 1;
 }
 
-/** What ends it early is among the findings: it does not cost those before. */
+/** An error that ends the run early becomes a finding, so that the earlier findings are not lost. */
 async function run({ minutes, seed, nodes, only }: Options, stage: Stage): Promise<Findings> {
   const abilities = probe(stage.directory, process.env[isInside] !== undefined);
   const lacks = ({ needs }: Damage): boolean => needs.some((ability) => abilities.missing.has(ability));

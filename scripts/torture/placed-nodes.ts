@@ -1,6 +1,6 @@
 /**
  * @module
- * Nodes of one cluster to be, each on a disk of its own where the machine has them.
+ * Creates the nodes of a cluster, each on its own loop disk if the machine supports that.
  */
 
 import { join } from "node:path";
@@ -11,11 +11,11 @@ import { DiskFaults } from "./disk-faults.ts";
 import { KeptNode } from "./kept-node.ts";
 import { LoopDisk } from "./loop-disk.ts";
 
-/** So small that logs are cut, and snapshots needed. */
+/** Small, so that logs are compacted and followers need snapshots. */
 const snapshotLogBytes = "200000";
 const diskMebibytes = 1_024;
 
-/** None of them is started. `name`: one of this stage's clusters has it. */
+/** Starts no node. `name` must be unique among this stage's clusters. */
 export async function placeNodes(
   stage: Stage,
   { missing, library }: Abilities,

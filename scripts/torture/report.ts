@@ -1,6 +1,6 @@
 /**
  * @module
- * What a run of damages has shown: a row for each kind, and each one that was not as it should be.
+ * The report of a torture run: one row per kind of damage, and the details of each failure.
  */
 
 import { formatCount, formatMs, median, renderTable } from "../stage/table.ts";
@@ -11,17 +11,17 @@ export interface Findings {
   readonly outcomes: readonly Outcome[];
   /** Damages that this machine cannot do, with the reason. */
   readonly skipped: readonly string[];
-  /** Of all that was read once more. */
+  /** Writes that were missing in the final read of all rounds. */
   readonly lostInTheEnd: number;
   /** Null when no power was cut, or syncs cannot be switched off. */
   readonly control: Control | null;
-  /** Why the run ended before its time; null: it did not. */
+  /** Why the run ended early; null if it did not. */
   readonly end: string | null;
 }
 
-/** What a node that cannot help itself has to say: a command, a flag, or which file needs another owner. */
+/** A node that cannot recover must name a command, a flag, or a file that needs another owner. */
 const advice = /balsa (member replace|snapshot restore|recover)|--join|--data|chown|move it away/i;
-/** Of a level below these it is no notice, and neither is a slow request. */
+/** Log lines which show that a node noticed the damage: warnings and errors, except for slow requests. */
 const notices = /"level":"(?:warn|error)"(?!.*"totalMs")|^balsa:/;
 const linesShownMax = 12;
 
@@ -29,7 +29,7 @@ export function isNoticed({ lines }: Outcome): boolean {
   return lines.some((line) => notices.test(line));
 }
 
-/** Why this is a fault of the product; null when it is none. */
+/** Why the outcome is a bug in Balsa; null if it is not. */
 export function faultOf(outcome: Outcome): string | null {
   const { damage, failure, lost, acknowledged, said, example } = outcome;
   if (failure !== null) return failure;
@@ -56,7 +56,7 @@ export function renderFindings({ outcomes, skipped, lostInTheEnd, control, end }
 
 export function renderReport(outcomes: readonly Outcome[]): string {
   const names = [...new Set(outcomes.map(({ damage }) => damage.name))];
-  const heading = ["damage", "times", "noticed", "no hand", "votes again", "longest", "acknowledged", "lost"];
+  const heading = ["damage", "times", "noticed", "unaided", "votes again", "longest", "acknowledged", "lost"];
   const rowOf = (name: string): readonly string[] => {
     const those = outcomes.filter(({ damage }) => damage.name === name);
     const count = (holds: (outcome: Outcome) => boolean): string => `${those.filter(holds).length}`;
@@ -64,7 +64,7 @@ export function renderReport(outcomes: readonly Outcome[]): string {
     const times = those.map(({ votesMs }) => votesMs);
     const lost = sum((one) => one.lost);
     const unread = those.filter(({ failure }) => failure !== null).length;
-    const note = those[0]?.damage.isUnnoticeable === true ? ", which nobody can notice" : "";
+    const note = those[0]?.damage.isUnnoticeable === true ? ", which is undetectable" : "";
     return [
       name,
       `${those.length}`,
@@ -82,7 +82,7 @@ export function renderReport(outcomes: readonly Outcome[]): string {
   });
   const helped = outcomes.filter((outcome) => outcome.said !== "" && faultOf(outcome) === null);
   const words = helped.map(
-    ({ damage, what, said }) => `\n${damage.name}: ${what}\n  needed a hand, and said: ${said}\n`,
+    ({ damage, what, said }) => `\n${damage.name}: ${what}\n  needed an operator, and logged: ${said}\n`,
   );
   return `${renderTable([heading, ...names.map(rowOf)])}${[...words, ...faults].join("")}\n`;
 }

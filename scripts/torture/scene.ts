@@ -14,7 +14,7 @@ const votesMsMax = 90_000;
 export class Scene {
   readonly stage: Stage;
   readonly nodes: readonly KeptNode[];
-  /** Whose turn it is. */
+  /** The target of this damage. */
   readonly node: KeptNode;
   readonly random: Random;
   readonly turns: Turns;
@@ -36,14 +36,14 @@ export class Scene {
     return this.nodes.find(({ staged }) => staged === leader) ?? this.node;
   }
 
-  /** Lets them work for so long. One that ends is started again, as its service manager would. */
+  /** Lets the nodes run for this time. Restarts any that exits, as a service manager would. */
   async keepFor(milliseconds: number, nodes: readonly KeptNode[] = [this.node]): Promise<void> {
     for (const endAt = performance.now() + milliseconds; performance.now() < endAt; await sleep(100)) {
       for (const node of nodes) if (!node.isRunning) node.start();
     }
   }
 
-  /** `heardBy`: who runs and may tell. */
+  /** Waits until one of `observers`, which must be running, lists the node as a healthy voter. */
   async awaitVote(node: KeptNode, heardBy: readonly KeptNode[] = this.nodes): Promise<void> {
     const others = heardBy.filter((other) => other !== node);
     const votes = await until(votesMsMax, async () => ((await node.votes(others)) ? true : undefined));
@@ -51,14 +51,14 @@ export class Scene {
   }
 }
 
-/** What was done, when every node runs again, or is being started. */
+/** The result of a damage, once every node is running or starting again. */
 export interface Inflicted {
-  /** In words: which file, which moment. */
+  /** A description, such as the file or the timing. */
   readonly what: string;
   readonly hit: readonly KeptNode[];
-  /** What a person does when the node says that it cannot help itself; default: replace the member. */
+  /** The operator's repair if the node cannot recover by itself. Default: replace the member. */
   readonly repair?: () => void;
-  /** What a node that goes on running says when a person is to do that. */
+  /** The log line with which a running node asks for that repair. */
   readonly calledBy?: RegExp;
 }
 
@@ -67,7 +67,7 @@ export interface Damage {
   readonly name: string;
   readonly target: "nothing" | "files" | "directory" | "disk" | "machine" | "healing";
   readonly needs: readonly Ability[];
-  /** Nobody who runs knows that anything is missing: what is lost is counted apart. */
+  /** No running node can detect the loss, so lost writes are counted separately. */
   readonly isUnnoticeable?: true;
   readonly inflict: (scene: Scene) => Promise<Inflicted>;
 }

@@ -1,6 +1,6 @@
 /**
  * @module
- * One damage after the other to a cluster under load; after each, every acknowledged write is read on every node.
+ * Inflicts one damage after another on a cluster under load. After each, reads every acknowledged write on every node.
  */
 
 import { sleep } from "../../src/base/async/timer.ts";
@@ -23,25 +23,25 @@ const writePauseMs = 20;
 const loadMs = 500;
 const comeBackMsMax = 90_000;
 const keeperMs = 500;
-/** A node that ends so often without being ready is asked what to do. */
+/** After this many starts without becoming ready, a node needs an operator's repair. */
 const startsMax = 3;
 
 export interface Outcome {
   readonly damage: Damage;
-  /** Which file, which moment. */
+  /** A description of the damage, such as the file or the timing. */
   readonly what: string;
   readonly node: string;
-  /** What the nodes that it hit wrote meanwhile. */
+  /** The log lines of the damaged nodes during this round. */
   readonly lines: readonly string[];
-  /** Until all that it hit voted again. */
+  /** Time until all damaged nodes were voters again. */
   readonly votesMs: number;
-  /** Last words of a node that could not help itself; empty: none. */
+  /** The last log line of a node that could not recover by itself; empty if all did. */
   readonly said: string;
   readonly acknowledged: number;
-  /** On the node that lacks most of them. */
+  /** Lost writes on the node that lacks the most. */
   readonly lost: number;
   readonly example: string | null;
-  /** Why the nodes never were what they should be; null: they were. */
+  /** Why the cluster did not recover; null if it did. */
   readonly failure: string | null;
 }
 
@@ -49,7 +49,7 @@ export interface TortureOptions {
   readonly nodeCount: number;
   readonly seed: number;
   readonly abilities: Abilities;
-  /** That this machine can do. */
+  /** The damages that this machine can inflict. */
   readonly damages: readonly Damage[];
 }
 
@@ -58,24 +58,24 @@ type Help = Pick<Inflicted, "repair" | "calledBy">;
 export class Torture {
   readonly #stage: Stage;
   readonly #options: TortureOptions;
-  /** For the order of damages alone, so that it is the same whatever they find. */
+  /** Used only to order the damages, so that the order does not depend on their outcomes. */
   readonly #order: Random;
   readonly #turns = new Turns();
   #nodes: readonly KeptNode[] = [];
   #clusters = 0;
   #round = 0;
-  /** Of this cluster, to be read again at the end. */
+  /** The load reports of the current cluster, which are verified again at the end. */
   #reports: { readonly prefix: string; readonly report: LoadReport }[] = [];
 
   constructor(stage: Stage, options: TortureOptions) {
     this.#stage = stage;
     this.#options = options;
     this.#order = new Random(options.seed);
-    // Before the stage removes its directory.
+    // Must run before the stage removes its directory.
     process.prependListener("exit", this.#unmount);
   }
 
-  /** The damage that had the fewest turns. After one that was not survived, the cluster is a new one. */
+  /** Inflicts the damage that has run least often. If the cluster does not recover, the next call starts a new one. */
   async next(): Promise<Outcome> {
     if (this.#nodes.length === 0) await this.#begin();
     const { damages } = this.#options;
@@ -90,7 +90,7 @@ export class Torture {
     return outcome;
   }
 
-  /** Everything that was acknowledged since the cluster began, read once more. Gives how much is wrong. */
+  /** Reads all writes that this cluster has acknowledged once more. Returns how many are wrong. */
   async lostInTheEnd(): Promise<number> {
     const [first] = this.#nodes;
     if (first === undefined) return 0;
@@ -178,7 +178,7 @@ export class Torture {
     return this.#nodes.map(({ staged }) => staged);
   }
 
-  /** A node that ends meanwhile is started again. */
+  /** Runs `work`, and restarts any node that exits meanwhile. */
   async #whileKept<T>(work: () => Promise<T>): Promise<T> {
     const keeper = setInterval(() => {
       for (const node of this.#nodes) if (!node.isRunning) node.start();
@@ -190,7 +190,7 @@ export class Torture {
     }
   }
 
-  /** Resolves when all of them vote, with the last words of one that needed a hand; empty when none did. */
+  /** Resolves when all of `hit` are voters, with the last log line of one that needed a repair; empty if none did. */
   async #returned(hit: readonly KeptNode[], help: Help): Promise<string> {
     const said = await Promise.all(hit.map((node) => this.#returnedOne(node, help)));
     return said.find((words) => words !== "") ?? "";
@@ -221,7 +221,7 @@ export class Torture {
     throw new Error(`${node.id} does not vote after ${comeBackMsMax / 1_000} s; it said last: ${last}`);
   }
 
-  /** What most nodes say is to be done when they cannot help themselves. */
+  /** Replaces the member, which is what most unrecoverable errors advise. */
   async #replace(node: KeptNode, [door]: readonly KeptNode[]): Promise<void> {
     removeAll(node.staged.data);
     if (door !== undefined) await balsa(["member", "replace", node.id, "--yes", "--endpoints", door.staged.url]);

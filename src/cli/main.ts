@@ -14,7 +14,7 @@ interface Program {
   run(words: readonly string[]): Promise<void>;
 }
 
-/** From the one file that the build has made of it, unless the compiler has run since (as `threadEntry` has it). */
+/** Loads the bundled program, unless the compiler has run since it was built. `threadEntry` follows the same rule. */
 async function loadProgram(): Promise<Program> {
   const bundle = `${__dirname}/../../threads/main.cjs`;
   const bundledMs = writtenMs(bundle);

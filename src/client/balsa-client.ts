@@ -12,8 +12,16 @@ export type { TransactionOptions } from "./check/call-options.ts";
 export type { ClientOptions } from "./check/client-options.ts";
 export type { DeleteResult, KeyValue, PutResult } from "./store-client.ts";
 
+/**
+ * A client of a Balsa cluster.
+ *
+ * @example
+ * const client = new BalsaClient({ endpoints: ["http://127.0.0.1:8091"] });
+ * await client.put("greeting", "hello");
+ * client.close();
+ */
 export class BalsaClient extends StoreClient {
-  /** Throws a RangeError for a list or an URL or a time that cannot be used. Programs leave `transport` out. */
+  /** Throws a RangeError for an invalid endpoint list, URL or timeout. `transport` is for internal use. */
   constructor(options: ClientOptions, transport: Transport = new NodeTransport({}, options?.tls)) {
     super(options, transport);
   }

@@ -1,7 +1,7 @@
 /**
  * @module
- * What `import … from "balsa/client"` gives where there is fetch and no node:http: browsers, workers, Deno, Bun. Its types
- * are those of `index.ts`.
+ * The entry point of `balsa/client` on platforms that use fetch instead of node:http: browsers, workers, Deno, Bun. Its
+ * types are those of `index.ts`.
  */
 
 import type { ClientOptions } from "./check/client-options.ts";
@@ -13,10 +13,10 @@ export { BalsaError } from "../base/errors/balsa-error.ts";
 export { textOf } from "./support/bytes.ts";
 
 export class BalsaClient extends StoreClient {
-  /** Throws a RangeError with the code `BAD_REQUEST` for a list or an URL or a time that cannot be used. */
+  /** Throws a RangeError with the code `BAD_REQUEST` for an invalid endpoint list, URL or timeout. */
   constructor(options: ClientOptions) {
     super(options, new FetchTransport());
     if (options.tls !== undefined)
-      throw new OptionError("tls works in Node.js only: here, the platform decides which authorities are trusted");
+      throw new OptionError("tls works in Node.js only: here, the platform decides which CAs are trusted");
   }
 }

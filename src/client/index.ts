@@ -1,6 +1,6 @@
 /**
  * @module
- * What `import … from "balsa/client"` gives: the client alone, without a node.
+ * The entry point of `balsa/client`: the client alone, without a node.
  */
 
 export { BalsaError } from "../base/errors/balsa-error.ts";

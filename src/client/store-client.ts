@@ -1,7 +1,6 @@
 /**
  * @module
- * All that a client of the store does, whatever carries its requests: any of several nodes, and the next one when that
- * is safe.
+ * The client's API, independent of the transport.
  */
 
 // Programs for browsers often do not name this library themselves, and the types would not compile.
@@ -62,34 +61,34 @@ import type { Transport } from "./transport/transport.ts";
 export interface KeyValue {
   readonly value: Uint8Array;
   readonly modRevision: number;
-  /** The store revision at which it was answered. */
+  /** The store revision of the read. */
   readonly revision: number;
 }
 
 export interface PutResult {
   readonly modRevision: number;
   readonly revision: number;
-  /** Of the lease that a `ttlMs` made. */
+  /** The id of the lease that `ttl` or `ttlMs` created. */
   readonly lease?: string;
 }
 
 export interface DeleteResult {
-  /** How many keys there were: of `delete` 0 or 1. */
+  /** The number of deleted keys; 0 or 1 for `delete`. */
   readonly deleted: number;
   readonly revision: number;
 }
 
 /**
- * Every call throws a BalsaError, the reason of its AbortSignal, or a RangeError for an option that cannot be used.
+ * Every call throws a BalsaError, the reason of its AbortSignal, or a RangeError for an invalid option.
  *
- * A call goes to the node that answered last. If that fails, it goes to the next one, until its time is over. Reads are
- * always repeated. Writes are repeated under their name, or if they certainly were not applied. The `outcome`
- * of a BalsaError is that of the whole call: `not-applied` only if none of its attempts may have been applied.
+ * A call goes to the node that responded last, then to the next ones until it times out. Reads are always retried.
+ * Writes are retried with their request id, or if they certainly were not applied. A BalsaError's `outcome` covers the
+ * whole call: it is `not-applied` only if no attempt may have been applied.
  */
 export class StoreClient implements AsyncDisposable {
   readonly endpoints: readonly URL[];
   readonly members: Members;
-  /** For clients whose token may do everything. */
+  /** Requires a token with the admin permission. */
   readonly tokens: Tokens;
   readonly leases: Leases;
   readonly caches: Caches;
@@ -97,7 +96,7 @@ export class StoreClient implements AsyncDisposable {
   readonly #link: ClusterLink;
   readonly #listings: Listings;
 
-  /** Throws a RangeError with the code `BAD_REQUEST` for a list or an URL or a time that cannot be used. */
+  /** Throws a RangeError with the code `BAD_REQUEST` for an invalid endpoint list, URL or timeout. */
   constructor(options: ClientOptions, transport: Transport) {
     checkClientOptions(options);
     const endpoints = new Endpoints(options.endpoints, transport.protocols, options);
@@ -112,19 +111,29 @@ export class StoreClient implements AsyncDisposable {
     const askCluster: AskCluster = (method, path, body) => {
       const bytes = body === undefined ? {} : { body: jsonBody(body) };
       const isRead = method === "GET";
-      // A change of members waits until a node has caught up.
+      // A membership change waits until a node has caught up.
       return this.#link.call({ method, path, ...bytes, repetition: isRead ? read : once, waits: !isRead });
     };
     this.members = new Members(askCluster);
     this.tokens = new Tokens(askCluster);
   }
 
-  /** The newest store revision that this client has seen in the current cluster; 0 before the first answer. */
+  /**
+   * The newest store revision that this client has seen in the current cluster; 0 before the first response.
+   *
+   * @example
+   * await otherClient.get("a", { level: "stale", minRevision: client.revision });
+   */
   get revision(): number {
     return this.#link.cluster.revision;
   }
 
-  /** Undefined when the key does not exist. */
+  /**
+   * Returns the key's value and revisions, or undefined if the key does not exist.
+   *
+   * @example
+   * const bytes = (await client.get("greeting"))?.value;
+   */
   async get(key: KeyLike, options: ReadOptions = {}): Promise<KeyValue | undefined> {
     return await about("get", key, async () => {
       checkKey(key);
@@ -135,7 +144,12 @@ export class StoreClient implements AsyncDisposable {
     });
   }
 
-  /** The value as text; throws a TypeError when it is not UTF-8. */
+  /**
+   * Returns the value as text, or undefined. Throws a TypeError if it is not UTF-8.
+   *
+   * @example
+   * const greeting = await client.getText("greeting");
+   */
   async getText(key: KeyLike, options: ReadOptions = {}): Promise<string | undefined> {
     const found = await this.get(key, options);
     try {
@@ -145,7 +159,12 @@ export class StoreClient implements AsyncDisposable {
     }
   }
 
-  /** The key with all that the store knows of it; undefined when it does not exist. */
+  /**
+   * Returns the key with its value and all metadata, or undefined if it does not exist.
+   *
+   * @example
+   * const version = (await client.getItem("greeting"))?.version;
+   */
   async getItem(key: KeyLike, options: ReadOptions = {}): Promise<Item | undefined> {
     return await about("getItem", key, async () => {
       checkKey(key);
@@ -155,7 +174,12 @@ export class StoreClient implements AsyncDisposable {
     });
   }
 
-  /** Resolves once a quorum has it on disk and the node that answers has applied it. */
+  /**
+   * Writes a key. Resolves once a quorum has it on disk and the responding node has applied it.
+   *
+   * @example
+   * await client.put("greeting", "hello", { ttl: "30s", condition: "absent" });
+   */
   async put(key: KeyLike, value: KeyLike, options: PutOptions = {}): Promise<PutResult> {
     return await about("put", key, async () => {
       checkKey(key);
@@ -168,6 +192,12 @@ export class StoreClient implements AsyncDisposable {
     });
   }
 
+  /**
+   * Deletes a key, if it exists.
+   *
+   * @example
+   * const { deleted } = await client.delete("greeting");
+   */
   async delete(key: KeyLike, options: DeleteOptions = {}): Promise<DeleteResult> {
     return await about("delete", key, async () => {
       checkKey(key);
@@ -178,7 +208,12 @@ export class StoreClient implements AsyncDisposable {
     });
   }
 
-  /** Puts all of them, at most 10 000, in one atomic command. */
+  /**
+   * Puts up to 10 000 keys in one atomic command.
+   *
+   * @example
+   * await client.putAll({ "users/1": "Ada", "users/2": "Grace" });
+   */
   async putAll(pairs: Readonly<Record<string, string>>, options: WriteOptions = {}): Promise<{ revision: number }> {
     return await about("putAll", undefined, async () => {
       checkPairs(pairs);
@@ -188,7 +223,12 @@ export class StoreClient implements AsyncDisposable {
     });
   }
 
-  /** At most 100 000 keys and 64 MiB, in one atomic command. */
+  /**
+   * Deletes a range of at most 100 000 keys and 64 MiB, in one atomic command.
+   *
+   * @example
+   * const { deleted } = await client.deleteRange({ prefix: "users/" });
+   */
   async deleteRange(range: KeyRange, options: WriteOptions = {}): Promise<DeleteResult> {
     return await about("deleteRange", range, async () => {
       checkRange("deleteRange", range, { deletes: true });
@@ -199,27 +239,53 @@ export class StoreClient implements AsyncDisposable {
     });
   }
 
-  /** All items of a range as they were at one revision, however many; one that breaks off goes on at another node. */
+  /**
+   * Streams all items of a range at one revision. A broken stream resumes on another node.
+   *
+   * @example
+   * for await (const item of client.list({ prefix: "users/" })) console.log(textOf(item.value));
+   */
   list(range: KeyRange, options: ListOptions = {}): AsyncGenerator<Item, void, void> {
     return this.#listings.items(range, options);
   }
 
-  /** As `list`, without values. */
+  /**
+   * Like `list`, without values.
+   *
+   * @example
+   * for await (const { key } of client.keys({ prefix: "users/" })) console.log(textOf(key));
+   */
   keys(range: KeyRange, options: ListOptions = {}): AsyncGenerator<KeyHead, void, void> {
     return this.#listings.keys(range, options);
   }
 
-  /** A page of a listing; all pages show one revision, and `COMPACTED` is thrown when that is forgotten between two. */
+  /**
+   * Returns one page of a listing. All pages share one revision; `COMPACTED` is thrown once that is compacted.
+   *
+   * @example
+   * const { items, cursor } = await client.listPage({ prefix: "users/" }, { limit: 100 });
+   */
   listPage(range: KeyRange, options: PageOptions = {}): Promise<Page<Item>> {
     return this.#listings.page(range, options);
   }
 
-  /** As `listPage`, without values. */
+  /**
+   * Like `listPage`, without values.
+   *
+   * @example
+   * const { items, cursor } = await client.keysPage({ prefix: "users/" }, { limit: 100 });
+   */
   keysPage(range: KeyRange, options: PageOptions = {}): Promise<Page<KeyHead>> {
     return this.#listings.keysPage(range, options);
   }
 
-  /** A transaction that only reads takes a level and is not written to the log; of one that writes they are not looked at. */
+  /**
+   * Runs a transaction. A read-only one bypasses the log and uses the read options; one that writes ignores them.
+   *
+   * @example
+   * const isNew = { key: "a", target: "version", op: "=", operand: 0 } as const;
+   * const { succeeded } = await client.txn({ if: [isNew], then: [{ put: { key: "a", value: "1" } }] });
+   */
   async txn(transaction: Transaction, options: TransactionOptions = {}): Promise<TransactionResult> {
     return await about("txn", undefined, async () => {
       checkTransaction(transaction);
@@ -231,7 +297,12 @@ export class StoreClient implements AsyncDisposable {
     });
   }
 
-  /** As `txn`, with the JSON of `POST /txn` and that of its answer. */
+  /**
+   * Like `txn`, with the JSON request and response of `POST /txn`.
+   *
+   * @example
+   * const result = await client.txnJson('{"then":[{"put":{"key":"a","value":"1"}}]}');
+   */
   async txnJson(transaction: string, options: WriteOptions = {}): Promise<JsonObject> {
     return await about("txnJson", undefined, async () => {
       checkBytes("the transaction", transaction);
@@ -240,7 +311,12 @@ export class StoreClient implements AsyncDisposable {
     });
   }
 
-  /** Forgets what was before this revision. `COMPACTED` when that is done already. */
+  /**
+   * Drops the history before this revision. Fails with `COMPACTED` if it is already compacted.
+   *
+   * @example
+   * await client.compact(client.revision);
+   */
   async compact(revision: number, options: WriteOptions = {}): Promise<{ compactedRevision: number }> {
     return await about("compact", revision, async () => {
       checkRevision(revision);
@@ -252,14 +328,17 @@ export class StoreClient implements AsyncDisposable {
   }
 
   /**
-   * The changes of a key or a range from now on, in order, none missed and none twice; it resumes by itself, on any
-   * endpoint.
+   * Streams the changes of a key or range from now on, in order, without gaps or duplicates. It resumes automatically
+   * on any endpoint.
+   *
+   * @example
+   * for await (const change of client.watch({ prefix: "users/" })) console.log(change.kind);
    */
   watch<Result extends Watch = Watch>(watched: Watched, options?: WatchOptions): Result;
   /**
-   * What a test double has to be: an async generator will do. Calls always get the first signature. That one is generic
-   * so that a double need not match its result: TypeScript ignores type parameters when it compares overloads. This
-   * one has the same type parameter, or the parameters of a double would not be inferred.
+   * The signature for test doubles: an async generator is enough. Calls always get the first signature. That one is
+   * generic so that a double need not match its result: TypeScript ignores type parameters when it compares overloads.
+   * This one has the same type parameter, or the parameters of a double would not be inferred.
    */
   watch<_Result extends Watch = Watch>(
     watched: Watched,
@@ -269,28 +348,53 @@ export class StoreClient implements AsyncDisposable {
     return watch(this.#link, watched, options);
   }
 
-  /** Resolves when this one holds the lock, which goes in the order of those who asked. */
+  /**
+   * Acquires a lock. Waiters get it in order of arrival.
+   *
+   * @example
+   * await using lock = await client.lock("nightly-report", { waitMs: 5_000 });
+   */
   async lock(name: string, options: QueueOptions = {}): Promise<Lock> {
     return await lock(this, this.#link, name, options);
   }
 
-  /** Resolves when this one leads. */
+  /**
+   * Campaigns in an election, and resolves when this candidate leads.
+   *
+   * @example
+   * await using leadership = await client.elect("scheduler", { value: "10.0.0.1:9000" });
+   */
   async elect(name: string, options: ElectionOptions = {}): Promise<Leadership> {
     return await elect(this, this.#link, name, options);
   }
 
-  /** The values of a cache group. */
+  /**
+   * Returns a handle for the values of a cache group.
+   *
+   * @example
+   * const html = await client.cache("pages").getText("index.html");
+   */
   cache(group: string): CachedValues {
     checkName("the group", group);
     return new CachedValues(this.#link, group);
   }
 
-  /** Who leads in an election; undefined when nobody stands for it. */
+  /**
+   * Returns the leader of an election, or undefined if there is no candidate.
+   *
+   * @example
+   * const leader = await client.leaderOf("scheduler");
+   */
   async leaderOf(name: string): Promise<Leader | undefined> {
     return await about("leaderOf", name, () => leaderOf(this, name));
   }
 
-  /** A backup of all keys and leases at one revision, while writes go on. */
+  /**
+   * Streams a backup of all keys and leases at one revision, while writes continue.
+   *
+   * @example
+   * await pipeline(await client.snapshot(), createWriteStream("balsa.backup"));
+   */
   async snapshot(options: SnapshotOptions = {}): Promise<Snapshot> {
     return await about("snapshot", undefined, async () => {
       checkSnapshotOptions(options);
@@ -298,7 +402,12 @@ export class StoreClient implements AsyncDisposable {
     });
   }
 
-  /** What one node says of itself: `GET /status` at that endpoint and nowhere else. */
+  /**
+   * Returns one node's status: `GET /status` at that endpoint, without failover.
+   *
+   * @example
+   * for (const endpoint of client.endpoints) console.log(await client.status(endpoint));
+   */
   async status(endpoint: URL, options: CallOptions = {}): Promise<JsonObject> {
     checkCallOptions("status", options);
     const { signal, timeoutMs } = options;
@@ -306,7 +415,12 @@ export class StoreClient implements AsyncDisposable {
     return jsonAt(await this.#caller.callAt(new URL(endpoint), call));
   }
 
-  /** Ends its connections. Calls and watches that are under way fail; leases that it holds are kept alive no more. */
+  /**
+   * Closes the connections. Calls and watches in flight fail, and held leases are no longer kept alive.
+   *
+   * @example
+   * client.close();
+   */
   close(): void {
     this.#caller.close();
   }
@@ -315,7 +429,7 @@ export class StoreClient implements AsyncDisposable {
     this.close();
   }
 
-  /** A transaction that changes nothing, whatever its compares say. */
+  /** Runs a transaction that has no writes in any branch. */
   async #readTxn(body: Uint8Array, options: TransactionOptions): Promise<Answer> {
     checkTransactionReading(options);
     const { signal, timeoutMs, level, maxAgeMs } = options;

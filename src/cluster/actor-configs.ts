@@ -1,6 +1,6 @@
 /**
  * @module
- * From what an operator chose to what each actor is started with.
+ * Builds each actor's config from the node's options.
  */
 
 import type {

@@ -1,6 +1,6 @@
 /**
  * @module
- * What `import … from "balsa"` gives, and nothing else is promised.
+ * The public API of the package `balsa`. Everything else is internal.
  */
 
 export type { ActorName, LinkCuts, LogFields } from "../actors/runtime/context.ts";

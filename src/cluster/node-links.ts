@@ -1,14 +1,14 @@
 /**
  * @module
- * Which directed links between the nodes of one program are cut.
+ * Tracks which directed links between the nodes of an in-process cluster are cut.
  */
 
 import type { LinkCuts } from "../actors/runtime/context.ts";
 
 export class NodeLinks {
-  /** Each id's group; ids that were not named are together in one group of their own. Null: no partition. */
+  /** The group of each id. Unlisted ids form one more group. Null without a partition. */
   #groups: ReadonlyMap<string, number> | null = null;
-  /** From, to. */
+  /** One-way cuts, as `[from, to]`. */
   #oneWay: (readonly [string, string])[] = [];
 
   /** Replaces an earlier partition. Throws a RangeError when an id is in two groups. */

@@ -1,7 +1,7 @@
 /**
  * @module
- * Where the files of this package are that a node needs beside its code: what its threads start from, the native
- * database and package.json. A bundler leaves them behind.
+ * Locates the files that a node loads at run time: thread entry points, the native database and package.json. Bundlers
+ * omit them.
  */
 
 import { existsSync, readFileSync, statSync } from "node:fs";
@@ -16,15 +16,15 @@ const here: string | undefined = import.meta.url;
 const extension = here?.endsWith(".ts") === true ? ".ts" : ".js";
 
 /**
- * What an actor, or a thread of the pool of jobs, starts from. Throws a StartError when a bundler has left it behind.
+ * Returns the entry point of an actor or a job thread. Throws a StartError if a bundler has omitted it.
  *
- * The build puts the modules of a thread in one file. If the compiler has not been followed by that step, the thread
- * starts from the modules: the main thread runs them, too, and both must be of one version.
+ * The build bundles each thread's modules into one file. If the compiler has run since, the unbundled modules are used:
+ * the main thread runs those too, and both must be the same version.
  */
 export function threadEntry(name: ActorName | "job"): URL {
   const bundle = fileAt(`../../threads/${name}.cjs`);
   const module = fileAt(`../../workers/${name}${extension}`);
-  // The compiler writes it whenever anything that the threads import has changed. No package has it.
+  // The compiler rewrites this file whenever a thread's imports change. Published packages do not include it.
   const compiled = fileAt("../../workers/tsconfig.tsbuildinfo");
   const isOutdated = bundle !== null && compiled !== null && writtenMs(bundle) < writtenMs(compiled);
   const entry = isOutdated ? module : (bundle ?? module);
@@ -37,9 +37,9 @@ export function threadEntry(name: ActorName | "job"): URL {
 }
 
 /**
- * Loaded with the first node: a program that starts none, bundled or not, needs no database. Throws a StartError when
- * it is not installed, or has no binary for this machine. Bundlers replace an import of `createRequire`, so it is asked
- * for here.
+ * Loads LevelDB when the first node starts, so a program that starts none does not need it. Throws a StartError if it
+ * is not installed or has no binary for this machine. `createRequire` is looked up at run time, because bundlers
+ * replace its import.
  */
 export function loadLevel(): typeof LevelClass {
   const load = process.getBuiltinModule("node:module").createRequire(threadEntry("store"));
@@ -72,7 +72,7 @@ export function packageVersion(): string {
     : "unknown";
 }
 
-/** Null when there is none. */
+/** Resolves a path relative to this module. Null if the file does not exist. */
 function fileAt(path: string): URL | null {
   if (here === undefined) return null;
   const file = new URL(path, here);

@@ -1,6 +1,6 @@
 /**
  * @module
- * A node that was started: its four actors, and how it takes its place in the cluster, becomes ready, closes and ends.
+ * A running node: its four actors, and its lifecycle from joining and readiness to shutdown or failure.
  */
 
 import { randomBytes, randomInt } from "node:crypto";
@@ -37,11 +37,11 @@ import { healSilenceMs } from "./options/defaults.ts";
 import type { BalsaNode, LogLine, NodeOptions, NodeStanding, ProgramCaches } from "./options/options.ts";
 import { ProgramValues } from "./options/program-caches.ts";
 
-/** Ingress first, so that nothing new comes in; then raft, which hands leadership over; then the disks. */
+/** Ingress stops first, so no new requests arrive. Then raft transfers leadership, and then the disk actors stop. */
 const stopOrder: readonly ActorName[] = ["ingress", "raft", "store", "log"];
 const stopGraceMs = 4_000;
 const startPollMs = 10;
-/** A node that is ready waits no longer than this for the answer to its request to join. */
+/** How long a ready node waits for the response to its join request. */
 const joinAnswerMsMax = 1_000;
 
 export class RunningNode implements BalsaNode {
@@ -52,7 +52,7 @@ export class RunningNode implements BalsaNode {
   readonly #isTemporary: boolean;
   readonly #options: NodeOptions;
   #addresses: Addresses;
-  /** As the system gave them, by actor. */
+  /** The ports that the OS assigned, by actor. */
   readonly #ports = new Map<ActorName, number>();
   readonly #begin: Beginning;
   readonly #directory: DataDirectory;
@@ -89,7 +89,7 @@ export class RunningNode implements BalsaNode {
     this.closed = new Promise((resolve, reject) => {
       this.#settleClosed = { resolve, reject };
     });
-    // Somebody may never look at it; an unexpected end still reaches whoever does.
+    // Prevents an unhandled rejection. Callers that await `closed` still receive the error.
     this.closed.catch(() => undefined);
     this.#crew = new Crew({
       actors: actorsOf({
@@ -128,30 +128,33 @@ export class RunningNode implements BalsaNode {
     return this.#client;
   }
 
-  /** As `client`, for its caller to close. */
+  /** Creates a client like `client`. The caller must close it. */
   makeClient(): BalsaClient {
     return makeOwnClient({ endpoints: [this.httpUrl], token: this.#localAccess.token });
   }
 
-  /** Sends this node a request of its own. */
+  /** Sends an HTTP request to this node with its local token. */
   ask(method: Method, path: string, body: unknown, limits: CallLimits): Promise<JsonAnswer> {
     return this.#calls.ask(method, addressHere(this.#addresses.httpListen), path, body, limits);
   }
 
-  /** Waits for the actors to start and sees that a node that was to join does. `signal` ends it meanwhile. */
+  /**
+   * Waits for the actors to start, then joins or announces in the background. Aborting `signal` meanwhile stops the
+   * node.
+   */
   async start(cuts: LinkCuts, signal?: AbortSignal): Promise<void> {
     const abort = (): void => this.#endBecause(signal?.reason);
     signal?.addEventListener("abort", abort, { once: true });
     try {
-      // Said before anything is started, so it is in force before a peer is dialled.
+      // Sent first, so the cuts apply before any peer is dialled.
       const cut = this.#crew.setCuts(cuts);
-      cut.catch(() => undefined); // Rejects when the thread ends: `started` says which one and why.
+      cut.catch(() => undefined); // If the thread fails, `started` reports the cause.
       await Promise.race([this.#crew.started(), this.closed]);
       await cut;
       await this.#tellAddresses();
       if (!this.#isTemporary) await this.#localAccess.show(this.data, this.httpUrl);
     } catch (cause) {
-      // An actor that failed ends the node itself. A failure of this thread, as on a full disk, does not.
+      // A failed actor stops the node itself. A failure on this thread, as on a full disk, does not.
       if (cause instanceof StartError) this.#endBecause(cause);
       await this.closed.catch(() => undefined);
       throw startErrorOf(cause);
@@ -159,7 +162,7 @@ export class RunningNode implements BalsaNode {
       signal?.removeEventListener("abort", abort);
     }
     if (isTestRunner()) this.#crew.letProcessEnd();
-    // Rejects when the thread ends, and the node with it.
+    // `setCredentials` rejects only if the thread has stopped, which stops the node too.
     this.#credentials.watch((port, renewed) => void this.#crew.setCredentials(port, renewed).catch(() => undefined));
     this.#joining = this.#takePlace();
   }
@@ -173,7 +176,7 @@ export class RunningNode implements BalsaNode {
     this.closed.then(forget, forget);
   }
 
-  /** `GET /status` and `GET /metrics` show a resync from now until the node is ready. */
+  /** Reports a resync in `GET /status` and `GET /metrics` until the node is ready. */
   showResync(): void {
     const end = (): void => this.board.set("resyncing", 0);
     this.board.set("resyncing", 1);
@@ -181,7 +184,7 @@ export class RunningNode implements BalsaNode {
   }
 
   ready(): Promise<void> {
-    // Several may wait at once: the command line, backups, and what heals the node.
+    // Concurrent callers share one poll: the CLI, scheduled backups and the resync.
     this.#gettingReady ??= this.#untilReady().finally(() => {
       this.#gettingReady = null;
     });
@@ -193,7 +196,7 @@ export class RunningNode implements BalsaNode {
     ended.catch(() => undefined);
     const startedAtMs = performance.now();
     while (!(await Promise.race([this.#isReady(), ended]))) await sleep(pollPauseMs(performance.now() - startedAtMs));
-    // The member that lets it in answers once the others know of it too.
+    // The join response arrives once the other members also know this node.
     if (this.#begin.kind === "join") await Promise.race([this.#joining, sleep(joinAnswerMsMax), ended]);
   }
 
@@ -217,7 +220,7 @@ export class RunningNode implements BalsaNode {
 
   async setCuts(cuts: LinkCuts): Promise<void> {
     checkCuts(cuts);
-    // A node that has ended has no links.
+    // A stopped node has no links.
     if (this.#closing === null) await this.#crew.setCuts(cuts);
   }
 
@@ -232,7 +235,7 @@ export class RunningNode implements BalsaNode {
     });
   }
 
-  /** Ports that were left to the system are known by now; with others, everybody knows them from the start. */
+  /** Sends the actors their advertised addresses if the OS assigned a port. They already know fixed ports. */
   async #tellAddresses(): Promise<void> {
     const before = this.#addresses;
     this.#addresses = withPorts(before, this.#ports);
@@ -254,13 +257,13 @@ export class RunningNode implements BalsaNode {
     }
   }
 
-  /** Unless it closes or ends already. */
+  /** Does nothing if the node is already stopping. */
   #endBecause(cause: unknown): void {
     this.#closing ??= this.#end(cause);
-    this.#closing.catch(() => undefined); // Told by `closed`, and by `close()` to whoever calls it.
+    this.#closing.catch(() => undefined); // `closed` and `close()` report the error.
   }
 
-  /** Ends everything now, and says why. */
+  /** Stops all threads immediately, and rejects `closed` with the cause. */
   async #end(cause: unknown): Promise<void> {
     this.#abandon.abort();
     try {
@@ -271,7 +274,7 @@ export class RunningNode implements BalsaNode {
       if (cause instanceof LostFounderError && !this.#isTemporary) {
         const { clusterId, begin } = cause;
         await beginAnew(this.#directory, { nodeId: this.id, clusterId, incarnation: newIncarnation(), begin });
-        await removeSetAside(this.#directory); // It held nothing.
+        await removeSetAside(this.#directory); // The old log held no data.
       }
     } finally {
       this.#settleClosed.reject(cause);
@@ -287,7 +290,7 @@ export class RunningNode implements BalsaNode {
     if (this.#isTemporary) await removeDirectory(this.data);
   }
 
-  /** Joins, or sees that the cluster knows where this node is. Never rejects: a refusal to be taken in ends the node. */
+  /** Joins the cluster, or announces this node's addresses. Never rejects: a rejected join stops the node. */
   async #takePlace(): Promise<void> {
     const begin = this.#begin;
     const { httpAdvertise: httpAddr, raftAdvertise: raftAddr } = this.#addresses;
@@ -300,7 +303,7 @@ export class RunningNode implements BalsaNode {
     const { clusterId } = this.#identity;
     const [calls, own] = [this.#calls, this.#own];
     const expectPeers = (places: readonly PeerPlace[]): Promise<void> => this.#crew.expectPeers(places);
-    // Not before it is a member: a node that takes its old place has another directory until then.
+    // Call only once it is a member: until a rejoin completes, the cluster lists the old incarnation.
     const endsWhenReplaced = (): void => {
       const place = { ...here, clusterId, calls, own, peers, silenceMs: healSilenceMs(this.#options), signal };
       endWhenReplaced(place).catch((cause: unknown) => this.#endBecause(cause));
@@ -335,7 +338,7 @@ export class RunningNode implements BalsaNode {
     }
   }
 
-  /** A node whose log holds anything was a member once: whether it still is, is not for it to decide. */
+  /** A node with a non-empty log was a member once. It must not rejoin by itself, because it may have been removed. */
   async #hasNeverBeenTakenIn(): Promise<boolean> {
     while (this.board.get("raftStarted") === 0 && !this.#abandon.signal.aborted) await sleep(startPollMs);
     return this.board.get("lastLogIndex") === 0;
@@ -346,7 +349,7 @@ export class RunningNode implements BalsaNode {
     return (await asked.catch(() => null))?.status === 200;
   }
 
-  /** Where main asks its own node. */
+  /** This node's HTTP endpoint for the main thread. */
   get #own(): NodePlace {
     return addressHere(this.#addresses.httpListen);
   }

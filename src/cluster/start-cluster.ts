@@ -1,6 +1,6 @@
 /**
  * @module
- * Several nodes of one cluster inside this program, with a network between them that can be broken on purpose.
+ * An in-process cluster, with network fault injection between its nodes.
  */
 
 import { setMaxListeners } from "node:events";
@@ -26,7 +26,14 @@ const leaderWaitMsMax = 30_000;
 const leaderPollMs = 5;
 const memberChangeMsMax = 60_000;
 
-/** Resolves once all nodes are voters and ready. Nothing is left behind when it rejects. */
+/**
+ * Starts a cluster in this process. Resolves once all nodes are voters and ready. Cleans up if it rejects.
+ *
+ * @example
+ * const cluster = await startCluster({ nodes: 3 });
+ * await cluster.client.put("greeting", "hello");
+ * await cluster.close();
+ */
 export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
   checkClusterOptions(options);
   const { nodes: count = 3, log, signal, ...shared } = options;
@@ -39,7 +46,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
   signal?.addEventListener("abort", close, { once: true });
   cluster.closed.addEventListener("abort", () => signal?.removeEventListener("abort", close), { once: true });
   try {
-    signal?.throwIfAborted(); // While the directory was made, nobody listened.
+    signal?.throwIfAborted(); // No listener was attached while the directory was created.
     await cluster.add();
     await Promise.all(Array.from({ length: count - 1 }, () => cluster.add()));
     signal?.throwIfAborted();
@@ -55,21 +62,23 @@ class RunningCluster implements Cluster {
   readonly #shared: StartOptions;
   readonly #log: ClusterOptions["log"];
   readonly #directory: string;
-  /** Nodes that it begins with: they share what the process may have open. */
+  /** The initial number of nodes. They share the process's file descriptor limit. */
   readonly #size: number;
-  /** The newest life of each id, in the order in which they were added. */
+  /** The latest instance of each node, in the order of addition. */
   readonly #nodes = new Map<string, RunningNode>();
   readonly #links = new NodeLinks();
-  /** Lives that are over: what they show of themselves stays as it was. */
+  /** Stopped instances, whose status is frozen. */
   readonly #ended = new WeakSet<RunningNode>();
   readonly #starting = new Set<Promise<RunningNode>>();
-  /** All nodes take it as their owner's. With it they join each other, and the program's clients may do everything. */
+  /**
+   * The local token of all nodes. They join each other with it, and it grants the program's clients every permission.
+   */
   readonly #token = newLocalToken();
   readonly #closed = new AbortController();
   #closing: Promise<void> | null = null;
   #added = 0;
   #clients: BalsaClient[] = [];
-  /** Of the nodes that the newest client was made for. */
+  /** The endpoints of the newest client, joined by commas. */
   #clientNodes = "";
 
   constructor(shared: StartOptions, log: ClusterOptions["log"], directory: string, size: number) {
@@ -77,10 +86,10 @@ class RunningCluster implements Cluster {
     this.#log = log;
     this.#directory = directory;
     this.#size = size;
-    setMaxListeners(0, this.#closed.signal); // Each node that starts listens.
+    setMaxListeners(0, this.#closed.signal); // Each starting node adds a listener.
   }
 
-  /** Aborted when the cluster begins to close. */
+  /** Aborted when the cluster starts closing. */
   get closed(): AbortSignal {
     return this.#closed.signal;
   }
@@ -176,7 +185,7 @@ class RunningCluster implements Cluster {
     this.#closed.abort(new StartError("the cluster was closed"));
     for (const client of this.#clients) client.close();
     await Promise.allSettled(this.#starting);
-    // Crashed: handing leadership from one to the next would take long, and what is written here is removed.
+    // Crashes the nodes: a chain of leadership transfers would be slow, and their data is deleted anyway.
     await Promise.all(this.nodes.map((node) => node.crash()));
     await removeDirectory(this.#directory);
   }
@@ -207,7 +216,7 @@ class RunningCluster implements Cluster {
     const node = await starting.finally(() => this.#starting.delete(starting));
     const end = (): void => void this.#ended.add(node);
     node.closed.then(end, end);
-    // The others know this id now, and what was cut while it started is cut here too.
+    // Applies cuts that involve the new id, or that were made during its startup.
     await this.#applyLinks();
     return node;
   }
@@ -216,7 +225,7 @@ class RunningCluster implements Cluster {
     return this.nodes.filter((node) => !this.#ended.has(node));
   }
 
-  /** On every node that lives; one that has ended has no links. */
+  /** Applies the cuts to every running node. */
   async #applyLinks(): Promise<void> {
     const ids = [...this.#nodes.keys()];
     const apply = (node: RunningNode): Promise<void> => {
@@ -226,13 +235,13 @@ class RunningCluster implements Cluster {
     await Promise.all(this.nodes.map(apply));
   }
 
-  /** Asks the leader, and rejects with what it refuses with. */
+  /** Sends a request to the leader, and throws its error response. */
   async #change(path: string, body: object): Promise<void> {
     const leader = await this.leader();
     const answer = await leader.ask("POST", path, body, { timeoutMs: memberChangeMsMax });
     if (answer.status < 300) return;
     const { code, detail } = answer.body;
-    const words = typeof detail === "string" ? detail : `${leader.id} answered ${answer.status}`;
+    const words = typeof detail === "string" ? detail : `${leader.id} responded with ${answer.status}`;
     if (isErrorCode(code)) throw new BalsaError(code, words);
     throw new StartError(words);
   }

@@ -1,6 +1,7 @@
 /**
  * @module
- * How a node starts among others of its process: from options, a directory and an identity to threads that run.
+ * Starts a node, possibly one of several in this process: completes its options, opens its directory, determines its
+ * identity and starts its threads.
  */
 
 import { stat } from "node:fs/promises";
@@ -33,30 +34,30 @@ import { completeOptions } from "./options/start-options.ts";
 import { loadLevel } from "./package-files.ts";
 import { RunningNode } from "./running-node.ts";
 
-/** What a node is started among. */
+/** The environment in which a node starts. */
 export interface Place {
-  /** In force from the first moment on. */
+  /** The links that are cut from the start. */
   readonly cuts: LinkCuts;
-  /** Nodes that share this process, and the files that it may open. */
+  /** The number of nodes that share this process and its file descriptor limit. */
   readonly nodesHere: number;
   readonly words: Words;
-  /** Whether a program has the node's client. Then nobody is shut out while the cluster has no token. */
+  /** Whether an embedding program has the node's client. If so, it retains access while the cluster has no tokens. */
   readonly hasProgram: boolean;
-  /** What the owner of the node sends as a token. Left out, the node makes one of its own. */
+  /** The local token. Default: a new random one. */
   readonly localToken?: string;
-  /** The file that `nodeToken` is from. It may be replaced while the node runs. */
+  /** The file that `nodeToken` was read from. It may be replaced while the node runs. */
   readonly nodeTokenFile?: string | undefined;
 }
 
 export const alone: Place = { cuts: { to: [], from: [] }, nodesHere: 1, words: programWords, hasProgram: true };
 
-/** The options are checked already. */
+/** The caller has validated the options. */
 export async function startNodeIn(place: Place, asked: StartOptions): Promise<RunningNode> {
   const { signal } = asked;
   signal?.throwIfAborted();
   requireNodeJs();
   refuseInActorThread();
-  loadLevel(); // Throws in a bundle, and without a database, before anything is made.
+  loadLevel(); // Throws before anything is created if the files or the database are missing.
   const { options, temporary } = await completeOptions(asked);
   try {
     const credentials = await NodeCredentials.read(options);
@@ -74,11 +75,11 @@ interface Start {
   readonly place: Place;
   readonly credentials: NodeCredentials;
   readonly calls: NodeCalls;
-  /** Whether the directory is removed when the node ends. */
+  /** Whether the directory is removed when the node stops. */
   readonly temporary: boolean;
 }
 
-/** Holds the directory's lock from before the first read until the node has ended. */
+/** Holds the directory's lock from before the first read until the node has stopped. */
 async function startLocked(start: Start): Promise<RunningNode> {
   const { id, data, log } = start.options;
   const root = await makeDataDirectory(data);
@@ -97,7 +98,7 @@ async function startLocked(start: Start): Promise<RunningNode> {
   return node;
 }
 
-/** A directory that has lost its data is healed first, or now, when that shows. */
+/** Resyncs a directory that has lost data: before startup if the loss is recorded, or when startup detects it. */
 async function startOn(start: Start): Promise<RunningNode> {
   const { options, credentials, calls } = start;
   const isEmptied = await showingRepair(options, credentials, (shown) => healIdentity(shown, calls));
@@ -110,7 +111,7 @@ async function startOn(start: Start): Promise<RunningNode> {
     if (isEmptied) removeWhenReady(node, directory);
     return node;
   } catch (cause) {
-    requireReadable(directory.path); // What belongs to another user is not lost.
+    requireReadable(directory.path); // Files that belong to another user are unreadable, not lost.
     if (!(cause instanceof LostDataError)) throw cause;
     await showingRepair(options, credentials, (shown) => refill(directory, cause, { ...start, options: shown }));
   }
@@ -120,7 +121,7 @@ async function startOn(start: Start): Promise<RunningNode> {
   return node;
 }
 
-/** What was put aside is kept when the node ends before. */
+/** Removes the damaged files once the node is ready. They remain if it stops first. */
 function removeWhenReady(node: RunningNode, directory: DataDirectory): void {
   node.showResync();
   node
@@ -131,7 +132,7 @@ function removeWhenReady(node: RunningNode, directory: DataDirectory): void {
 
 async function refill(directory: DataDirectory, { message }: LostDataError, { options, calls }: Start): Promise<void> {
   const { heal: mayHeal, peers = [], signal, log } = options;
-  if (!mayHeal) throw new StartError(`${message}. Without --no-heal (heal: false) its cluster would refill it`);
+  if (!mayHeal) throw new StartError(`${message}. Without --no-heal (heal: false) its cluster would resync it`);
   const say = (level: LogLine["level"], text: string): void => log({ level, actor: "main", message: text, fields: {} });
   await whileHealing(directory, () =>
     heal(directory, message, { calls, peers, say, signal, silenceMs: healSilenceMs(options) }),
@@ -158,7 +159,7 @@ async function startIn(
   return node;
 }
 
-/** Node loads what it is given with `--import` and `--require` on every thread: a node there would start others for ever. */
+/** Node.js loads `--import` and `--require` modules on every thread, so a node started there would recurse forever. */
 function refuseInActorThread(): void {
   if (!isActorThread()) return;
   throw new StartError(

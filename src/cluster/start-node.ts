@@ -1,6 +1,6 @@
 /**
  * @module
- * How a program or the command line starts one node. Its types are packed, so they name no internal ones.
+ * Starts one node for a program or the CLI. This file's declarations are published, so they use no internal types.
  */
 
 import { checkNodeOptions } from "./options/check-options.ts";
@@ -9,9 +9,15 @@ import type { BalsaNode, NodeOptions, StartOptions } from "./options/options.ts"
 import { alone, startNodeIn } from "./start-node-in.ts";
 
 /**
- * Starts a node; it listens when this resolves, and serves once `ready()` does.
+ * Starts a node in this process. It listens when this resolves, and serves requests once `ready()` resolves.
  *
- * Throws a StartError, in one line that says how to mend it, when it cannot begin with what it was given.
+ * Throws a StartError with one line of advice if it cannot start with these options.
+ *
+ * @example
+ * const node = await startNode({ data: "./data", begin: { kind: "bootstrap" } });
+ * await node.ready();
+ * await node.client.put("greeting", "hello");
+ * await node.close();
  */
 export async function startNode(options: StartOptions = {}): Promise<BalsaNode> {
   checkNodeOptions(options);
@@ -20,7 +26,9 @@ export async function startNode(options: StartOptions = {}): Promise<BalsaNode> 
   return node;
 }
 
-/** As `startNode`, for an operator: what a StartError says to write are flags. `nodeTokenFile`: where `nodeToken` is from. */
+/**
+ * Like `startNode`, for the CLI: errors name flags instead of options. `nodeTokenFile` is the source of `nodeToken`.
+ */
 export async function startNodeOfFlags(options: NodeOptions, nodeTokenFile?: string): Promise<BalsaNode> {
   return await startNodeIn({ ...alone, words: flagWords, hasProgram: false, nodeTokenFile }, options);
 }

@@ -1,22 +1,22 @@
 /**
  * @module
- * What a client's write becomes: a command in the log (docs/architecture/data-model.md).
+ * Commands: clients' writes as they appear in the log (docs/architecture/data-model.md).
  *
- * What a command is on disk and wire is said in src/storage/format/command.ts.
+ * `encodeCommand` defines their format on disk and on the wire.
  */
 
 import type { KeyRange } from "./rows/keys.ts";
 import type { SettingChange } from "./setting.ts";
 import type { Transaction } from "./transaction.ts";
 
-/** What must hold of the key for the command to change anything. */
+/** The condition that the key must meet for the command to change anything. */
 export type Condition =
   | { readonly kind: "none" }
-  /** The key is there, last changed at exactly this revision (If-Match). */
+  /** The key exists and was last changed at exactly this revision (If-Match). */
   | { readonly kind: "modRevision"; readonly revision: number }
-  /** The key is not there (If-None-Match: *). */
+  /** The key does not exist (If-None-Match: *). */
   | { readonly kind: "absent" }
-  /** The key is there (If-Match: *). */
+  /** The key exists (If-Match: *). */
   | { readonly kind: "present" };
 
 export interface KeyValue {
@@ -24,7 +24,7 @@ export interface KeyValue {
   readonly value: Uint8Array;
 }
 
-/** A lease whose time was up, if it has not been renewed since. */
+/** A lease to expire, unless it has been renewed since. */
 export interface DueLease {
   readonly leaseId: number;
   readonly renewal: number;
@@ -41,63 +41,69 @@ export type Operation =
       readonly condition: Condition;
     }
   | { readonly kind: "delete"; readonly key: Uint8Array; readonly condition: Condition }
-  /** All or nothing, in one revision; no key twice. */
+  /** Atomic, in one revision. No key may appear twice. */
   | { readonly kind: "putAll"; readonly pairs: readonly KeyValue[] }
   /** All keys in the range, in one revision. */
   | { readonly kind: "deleteRange"; readonly range: KeyRange }
   | { readonly kind: "txn"; readonly transaction: Transaction }
   | { readonly kind: "leaseGrant"; readonly ttlMs: number }
   | { readonly kind: "leaseKeepAlive"; readonly leaseIds: readonly number[] }
-  /** Ends the lease and deletes its keys. */
+  /** Revokes the lease and deletes its keys. */
   | { readonly kind: "leaseRevoke"; readonly leaseId: number }
-  /** As `leaseRevoke`, proposed by the leader's store when the time is up; nothing happens when `renewal` has moved on. */
+  /** Like `leaseRevoke`, but proposed by the leader's store on expiry. Does nothing if `renewal` has changed. */
   | { readonly kind: "leaseExpire"; readonly leaseId: number; readonly renewal: number }
   /**
-   * As `leaseExpire` of each, together in one revision. What exceeds the bounds of one command stays (`expiredKeysMax`). From
-   * level 3 on.
+   * Like `leaseExpire` for each lease, in one revision. Leases beyond the limits of one command (`expiredKeysMax`)
+   * remain. Since cluster version 3.
    */
   | { readonly kind: "leasesExpire"; readonly leases: readonly DueLease[] }
-  /** Begins a write session. The id is random, so that no cluster gives it twice. */
+  /** Opens a write session. The id is random, so that no cluster issues it twice. */
   | { readonly kind: "sessionOpen"; readonly sessionId: Uint8Array }
-  /** A token or cache group of the cluster. From level 4 on. */
+  /** Changes cluster metadata: a token or a cache group. Since cluster version 4. */
   | ({ readonly kind: "setting" } & SettingChange)
-  /** What was before `revision` cannot be asked for any more. */
+  /** Makes the revisions before `revision` unreadable. */
   | { readonly kind: "compact"; readonly revision: number };
 
-/** Which write of its client's session a command is. */
+/** A command's position in its client's write session. */
 export interface SessionPlace {
-  /** Each write of the session has its own, from 1. */
+  /** The write's number, unique in the session, from 1. */
   readonly number: number;
-  /** The lowest number whose answer the client still awaits: `number`, or less by less than `sessionNumbersMax`. */
+  /**
+   * The lowest number whose response the client still awaits. At most `number`, and less than `sessionNumbersMax` below
+   * it.
+   */
   readonly awaited: number;
 }
 
-/** What makes a command that is sent again the same command. */
+/** Identifies a retried command as the same command. */
 export interface Idempotency {
-  /** The client's, 1 to `idempotencyKeyBytesMax` bytes; with a `place`, the id of its session. */
+  /** The client's idempotency key, 1 to `idempotencyKeyBytesMax` bytes. With a `position`, the session id. */
   readonly key: Uint8Array;
-  /** Of the request as the client sent it: `requestHashBytes` bytes. */
+  /** The hash of the request as the client sent it: `requestHashBytes` bytes. */
   readonly requestHash: Uint8Array;
-  /** Of writes that have a number in place of a key. */
+  /** Present for writes in a write session. */
   readonly place?: SessionPlace;
 }
 
 /** The token that a write was sent with. */
 export interface Principal {
-  /** 1 to `settingNameBytesMax` bytes. */
+  /** The token's name, 1 to `metadataNameBytesMax` bytes. */
   readonly token: Uint8Array;
-  /** Its `Setting.index`: a later token of that name is another one. */
+  /** Its `MetadataItem.index`, which distinguishes it from a later token of the same name. */
   readonly index: number;
 }
 
 export interface Command {
-  /** The process that took the request: random below 2^48. 0: proposed by a store, and nobody waits for its result. */
+  /**
+   * The process that received the request: random, below 2^48. 0: proposed by a store, and no request waits for the
+   * result.
+   */
   readonly origin: number;
   /** Counts that process's requests, from 1. */
   readonly sequence: number;
-  /** With it the command is executed only if that token is there, and has the right. From level 4 on. */
+  /** If present, the command runs only if that token exists and has permission. Since cluster version 4. */
   readonly principal?: Principal;
-  /** With it the command is executed once however often it is in the log, and each time answered with the first outcome. */
+  /** If present, the command runs once however often it is in the log, and every copy gets the first result. */
   readonly idempotency?: Idempotency;
   readonly operation: Operation;
 }

@@ -1,27 +1,27 @@
 /**
  * @module
- * The bounds of what commands may ask for. Part of the replicated machine: were they to differ between nodes, the
- * same command would change one and be refused by another. So they change with the cluster's level alone
- * (docs/architecture/members.md), and never for entries below the raise.
+ * The limits on commands. They are part of the replicated state machine: if they differed between nodes, one node would
+ * apply a command that another rejects. So they change only with the cluster version (docs/architecture/members.md),
+ * and never for entries from before the version was raised.
  *
- * `decodeCommand` checks the constants below. Logs of levels up to 4 may hold commands that exceed them. Those apply as
- * no-ops, so a higher value would change what such a log means.
+ * `decodeCommand` checks the constants below. Logs of cluster versions up to 4 may hold commands that exceed them.
+ * Those apply as no-ops, so a higher value would change what such a log means.
  */
 
-/** Operations of a transaction, in all branches, nested transactions and what is in them counted. */
+/** Operations in a transaction, counting all branches, nested transactions and their contents. */
 export const operationsMax = 128;
-/** Compares of a transaction, nested ones counted. */
+/** Compares in a transaction, including nested ones. */
 export const comparesMax = 128;
 /** Items of one `range` in a transaction. */
 export const rangeLimitMax = 10_000;
 export const leaseTtlMsMin = 1000;
 /** A year. */
 export const leaseTtlMsMax: number = 365 * 24 * 60 * 60 * 1000;
-/** Leases that one keep-alive names. */
+/** Leases in one keep-alive. */
 export const keepAliveLeasesMax = 1000;
-/** Leases that one command ends because their time is up. */
+/** Leases that one command expires. */
 export const expiredLeasesMax = 4096;
-/** Of a token or cache group, and of the document that stands for it. */
+/** The name of a token or cache group, and its stored document. */
 export const settingNameBytesMax = 256;
 export const settingValueBytesMax: number = 16 * 1024;
 export const idempotencyKeyBytesMax = 128;
@@ -32,34 +32,36 @@ export const sessionNumbersMax = 4096;
 /** The highest number of a write in a session: 15 digits, so that the state can hold the number after it, too. */
 export const sessionNumberMax = 999_999_999_999_999;
 
-/** Bounds that hold while a command is executed; tests make them small. */
+/** Limits that are checked while a command executes. Tests lower them. */
 export interface MachineLimits {
-  /** Keys that one command deletes, and the bytes of what they held. */
+  /** The number and size of the keys that one command deletes. */
   readonly deletedKeysMax: number;
   readonly deletedBytesMax: number;
-  /** Keys and values in the results of one transaction, and how many keys: they are found and answered in one go. */
+  /** The size and number of the keys in one transaction's results, which are read and returned at once. */
   readonly resultBytesMax: number;
   readonly resultKeysMax: number;
-  /** Keys attached to one lease, and the bytes of what they hold: they are deleted by one command. */
+  /** The number and size of the keys attached to one lease, which one command must be able to delete. */
   readonly leaseKeysMax: number;
   readonly leaseBytesMax: number;
-  /** Keys of the leases that one command ends because their time is up, and what they hold; or one lease, whatever it has. */
+  /** The number and size of the keys that one expiry command deletes. Its first lease is always expired. */
   readonly expiredKeysMax: number;
   readonly expiredBytesMax: number;
-  /** Settings of one kind, and the bytes of their names and values: every node holds them in memory. */
+  /** The number and size of the metadata items in one space. Every node holds them in memory. */
   readonly settingsMax: number;
   readonly settingsBytesMax: number;
-  /** What is remembered of commands with an idempotency key, in bytes of rows. */
+  /** The total size of the rows of idempotency records. */
   readonly sessionBytesMax: number;
-  /** Milliseconds of cluster time for which each is remembered at least. */
+  /** The minimum lifetime of an idempotency record or an idle write session, in milliseconds of cluster time. */
   readonly sessionAgeMin: number;
-  /** Of one outcome; a larger one is remembered without the results of its operations. */
+  /** The size of one saved result. A larger one is saved without the results of its operations. */
   readonly sessionResultBytesMax: number;
-  /** All rows of write sessions. New sessions are refused from half of it on, so that those that are open have room. */
+  /** The size of all write session rows. New sessions are rejected from half of it on, to leave space for open ones. */
   readonly writeSessionsBytesMax: number;
-  /** Outcomes of one write session; beyond it, transactions are remembered without the results of their operations. */
+  /**
+   * The size of one write session's saved results. Beyond it, transactions are saved without their operations' results.
+   */
   readonly windowBytesMax: number;
-  /** Results that are as small as those of a put are kept also then: an answer may need them to say what was done. */
+  /** Results as small as a put's are saved even then, because a response may need them to report what was done. */
   readonly smallResultBytesMax: number;
 }
 

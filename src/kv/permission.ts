@@ -1,10 +1,11 @@
 /**
  * @module
- * The one judgement of who may do what: a decoded request and a token's rights in, a verdict out. Ingress asks it when a
- * request comes and again when a read may be answered. The state machine asks it again when a write is applied.
+ * The single permission check: a decision from a decoded request and a token's permissions. Ingress calls it when a
+ * request arrives, and again before it serves a read. The state machine calls it again when it applies a write.
  *
- * Nothing is thinned: what lies outside the rights in one part is refused as a whole. Whoever may write a key may know
- * whether it exists and at which revision, since conditions tell. Its value is known only to those who may read it.
+ * Results are never filtered: a request that exceeds the permissions in any part is rejected entirely. Permission to
+ * write a key includes learning whether it exists and at which revision, since conditions reveal that. Its value needs
+ * read permission.
  */
 
 import type { Operation } from "./command.ts";
@@ -19,25 +20,25 @@ import {
 } from "./transaction.ts";
 
 export interface Rights {
-  /** Prefixes of the keys that may be read; the empty one is every key. */
+  /** The prefixes of the keys that may be read. The empty prefix matches every key. */
   readonly read: readonly Uint8Array[];
   readonly write: readonly Uint8Array[];
-  /** How the node and its cluster are. */
+  /** May read the status of the node and its cluster. */
   readonly observe: boolean;
-  /** Everything. */
+  /** May do everything. */
   readonly admin: boolean;
 }
 
 export type Asked =
   | { readonly kind: "observe" }
   | { readonly kind: "admin" }
-  /** Listed, watched, or read at any revision, values or not. */
+  /** A list, watch or read at any revision, with or without values. */
   | { readonly kind: "read"; readonly range: KeyRange }
-  /** The keys of a lease that is shown. */
+  /** The keys in the response to a lease read. */
   | { readonly kind: "readKeys"; readonly keys: readonly Uint8Array[] }
   | { readonly kind: "operation"; readonly operation: Operation };
 
-/** Whether all of it is allowed, but for the leases that an operation uses (`leasesUsed`). */
+/** Whether the entire request is allowed, apart from the leases that an operation uses (`leasesUsed`). */
 export function isAllowed(asked: Asked, rights: Rights): boolean {
   if (rights.admin) return true;
   switch (asked.kind) {
@@ -62,8 +63,8 @@ export interface LeaseUse {
 }
 
 /**
- * Leases whose keys decide as well: ending one deletes them, and keeping one alive keeps them. None of them may be `outside`
- * what may be written.
+ * The leases whose keys also need write permission, because revoking a lease deletes them and renewing it preserves
+ * them.
  */
 export function leasesUsed(operation: Operation): readonly LeaseUse[] {
   switch (operation.kind) {
@@ -131,7 +132,7 @@ function mayOperate(operation: Operation, rights: Rights): boolean {
   }
 }
 
-/** Every part of both branches, taken or not. */
+/** Checks both branches, whichever is taken. */
 function mayTransact({ compares, success, failure }: Transaction, rights: Rights): boolean {
   return (
     compares.every((compare) => mayCompare(compare, rights)) &&
@@ -159,7 +160,7 @@ function mayDo(operation: TransactionOperation, rights: Rights): boolean {
   }
 }
 
-/** One key without its value: what stands there is told to whoever may write it (`If-Match` with several tags asks so). */
+/** A read of one key without its value needs only write permission. `If-Match` with several tags uses it. */
 function tellsAsConditions(
   { range, values }: Extract<TransactionOperation, { kind: "range" }>,
   { write }: Rights,
@@ -173,7 +174,7 @@ export function rangeOfKey(key: Uint8Array): KeyRange {
   return { from: key, to: successorOf(key) };
 }
 
-/** Where the keys are that have none of the prefixes, in order. */
+/** The ranges of the keys that have none of the prefixes, in order. */
 export function outside(prefixes: readonly Uint8Array[]): readonly KeyRange[] {
   const ranges = prefixes.map(rangeOfPrefix).sort((one, other) => compareBytes(one.from, other.from));
   const gaps: KeyRange[] = [];
@@ -190,7 +191,10 @@ function isCovered(prefixes: readonly Uint8Array[], key: Uint8Array): boolean {
   return prefixes.some((prefix) => isInRange(key, rangeOfPrefix(prefix)));
 }
 
-/** Whether every key that can be in the range has one of the prefixes. A range without keys asks for nothing that anybody has. */
+/**
+ * Whether every possible key in the range has one of the prefixes. An empty range needs at least one prefix of any
+ * kind.
+ */
 function covers(prefixes: readonly Uint8Array[], range: KeyRange): boolean {
   if (isEmptyRange(range)) return prefixes.length > 0;
   const ranges = prefixes.map(rangeOfPrefix);

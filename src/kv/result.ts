@@ -1,14 +1,14 @@
 /**
  * @module
- * What became of a command, as the node that proposed it learns.
+ * The result of a command, as the node that proposed it receives it.
  */
 
 import { isBytes } from "./rows/bytes.ts";
 import type { KeyItem } from "./rows/record.ts";
 
-/** Of one operation of a transaction, in the same place. */
+/** The result of one operation in a transaction, at the same position. */
 export type TransactionResult =
-  /** `leaseId` is that of the lease granted with it, else 0. */
+  /** `leaseId` is the lease that the put granted, or 0. */
   | { readonly kind: "put"; readonly modRevision: number; readonly leaseId: number }
   | { readonly kind: "get"; readonly item: KeyItem | null }
   | { readonly kind: "range"; readonly items: readonly KeyItem[] }
@@ -22,49 +22,49 @@ export interface KeptLease {
 }
 
 export type Result =
-  /** `leaseId` is that of the lease granted with it. */
+  /** `leaseId` is the lease that the put granted. */
   | { readonly kind: "put"; readonly modRevision: number; readonly leaseId?: number }
-  /** Of `delete` and `deleteRange`. */
+  /** The result of `delete` and `deleteRange`. */
   | { readonly kind: "deleted"; readonly deleted: number }
   | { readonly kind: "putAll" }
-  /** `results` is null when an idempotency key was sent again and the results were too large to be kept. */
+  /** `results` is null for a retry whose results were too large to save. */
   | { readonly kind: "txn"; readonly succeeded: boolean; readonly results: readonly TransactionResult[] | null }
   | { readonly kind: "leaseGranted"; readonly leaseId: number; readonly ttlMs: number }
-  /** In the order asked. */
+  /** In request order. */
   | { readonly kind: "leasesKept"; readonly leases: readonly KeptLease[] }
-  /** The lease is over; so many keys went with it. */
+  /** The lease was revoked or expired. `deleted` is the number of its keys. */
   | { readonly kind: "leaseEnded"; readonly deleted: number }
   | { readonly kind: "compacted"; readonly compactedRevision: number }
   | { readonly kind: "sessionOpened"; readonly sessionId: Uint8Array }
-  /** `existed`: whether the setting was there before. */
+  /** `existed`: whether the metadata item existed before. */
   | { readonly kind: "settingChanged"; readonly existed: boolean }
   | Refusal;
 
-/** Nothing changed. */
+/** The results of commands that changed nothing. */
 export type Refusal =
-  /** `modRevision` of the present key, 0 when it is not there. */
+  /** The key's current `modRevision`; 0 if it does not exist. */
   | { readonly kind: "conditionFailed"; readonly modRevision: number }
   | { readonly kind: "leaseNotFound"; readonly leaseId: number }
-  /** The lease holds as many keys, or bytes of them, as one may. */
+  /** The lease has reached its limit of keys or bytes. */
   | { readonly kind: "leaseFull"; readonly leaseId: number }
   | { readonly kind: "alreadyCompacted"; readonly compactedRevision: number }
-  /** A revision, asked for by `compact`, that is 0 or has not been reached: the store stands at `revision`. */
+  /** `compact` named revision 0 or a future one. `revision` is the store's current revision. */
   | { readonly kind: "wrongRevision"; readonly revision: number }
-  /** One way through the transaction changes a key twice. */
+  /** Some path through the transaction changes a key twice. */
   | { readonly kind: "keyChangedTwice" }
-  /** It would delete more keys, or bytes of them, or answer more bytes, than one command may. */
+  /** The command would delete or return more keys or bytes than the limits allow. The values of `what` are stored. */
   | { readonly kind: "tooLarge"; readonly what: "deletion" | "answer" }
-  /** The idempotency key belongs to another request. Not remembered. */
+  /** The idempotency key belongs to another request. This result is not saved. */
   | { readonly kind: "idempotencyMismatch" }
-  /** No room to remember another idempotency key or write session: worth another try later. Not remembered. */
+  /** No capacity for another idempotency record or write session; retry later. This result is not saved. */
   | { readonly kind: "sessionsFull" }
-  /** The write session is not known, or awaits no write of this number any more: the write may be a repeat. */
+  /** The write session is unknown, or no longer awaits this number. The write may be a repeat. */
   | { readonly kind: "sessionForgotten" }
-  /** The setting is there, or is not, against what was expected; or there is no room for it. */
+  /** The metadata item's existence differs from what was expected, or there is no capacity for it. */
   | { readonly kind: "settingRefused"; readonly reason: SettingRefusal }
-  /** The token that the command was sent with has been revoked. Not remembered. */
+  /** The command's token has been revoked. This result is not saved. */
   | { readonly kind: "tokenRevoked" }
-  /** The token has no right to all of it. Not remembered. */
+  /** The token lacks permission for part of the command. This result is not saved. */
   | { readonly kind: "forbidden" };
 
 export type SettingRefusal = "present" | "absent" | "full";
@@ -72,13 +72,13 @@ export type SettingRefusal = "present" | "absent" | "full";
 const settingRefusals: readonly SettingRefusal[] = ["present", "absent", "full"];
 
 interface ResultForm<Of = Result> {
-  /** Results that are remembered are stored with it: it is never given a second meaning. */
+  /** Saved results are stored with this code, so it must never be reused. */
   readonly code: number;
   toWire(code: number, result: Of): unknown[];
   fromWire(wire: readonly unknown[]): Of;
 }
 
-/** Of a result that says nothing but its kind. */
+/** The format of a result that has no field but its kind. */
 function bare<Kind extends Result["kind"]>(kind: Kind, code: number): ResultForm<{ readonly kind: Kind }> {
   return { code, toWire: () => [code], fromWire: () => ({ kind }) };
 }
@@ -120,7 +120,7 @@ const forms: { readonly [Kind in Result["kind"]]: ResultForm<Extract<Result, { r
     toWire: (code, { leaseId, ttlMs }) => [code, leaseId, ttlMs],
     fromWire: (wire) => ({ kind: "leaseGranted", leaseId: numberAt(wire, 1), ttlMs: numberAt(wire, 2) }),
   },
-  leasesKept: {
+  leasesRenewed: {
     code: 7,
     toWire: (code, { leases }) => [code, leases.flatMap(({ leaseId, ttlMs }) => [leaseId, ttlMs])],
     fromWire: (wire) => ({ kind: "leasesKept", leases: keptLeasesFromWire(listAt(wire, 1)) }),
@@ -169,12 +169,12 @@ const forms: { readonly [Kind in Result["kind"]]: ResultForm<Extract<Result, { r
     fromWire: (wire) => ({ kind: "sessionOpened", sessionId: bytesAt(wire, 1) }),
   },
   sessionForgotten: bare("sessionForgotten", 19),
-  settingChanged: {
+  metadataItemChanged: {
     code: 20,
     toWire: (code, { existed }) => [code, existed],
     fromWire: (wire) => ({ kind: "settingChanged", existed: wire[1] === true }),
   },
-  settingRefused: {
+  metadataRejected: {
     code: 21,
     toWire: (code, { reason }) => [code, settingRefusals.indexOf(reason)],
     fromWire: (wire) => ({ kind: "settingRefused", reason: settingRefusals[numberAt(wire, 1)] ?? "full" }),
@@ -186,7 +186,7 @@ const forms: { readonly [Kind in Result["kind"]]: ResultForm<Extract<Result, { r
 const byCode = new Map<unknown, ResultForm>(Object.values(forms).map((form) => [form.code, form]));
 if (byCode.size !== Object.keys(forms).length) throw new RangeError("two kinds of results have one code");
 
-/** Positional, for the edge between store and ingress, where it is part of a `WireResult`. */
+/** Encodes a result as a positional list: for a `WireResult` from store to ingress, and for saved results. */
 export function resultToWire(result: Result): unknown[] {
   const form: ResultForm = forms[result.kind];
   return form.toWire(form.code, result);

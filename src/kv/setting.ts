@@ -1,7 +1,7 @@
 /**
  * @module
- * Settings: small named documents of the cluster that are no keys (tokens, cache groups). They have no revision and no
- * history, and are never listed with keys. Each node holds all of them in memory, so their number and bytes are bounded.
+ * Cluster metadata: small named documents (tokens, cache groups) outside the key space. They have no revision and no
+ * history, and are never listed with keys. Each node holds all of them in memory, so their number and size are limited.
  */
 
 import type { MachineLimits } from "./limits.ts";
@@ -20,37 +20,40 @@ import type { Row, RowReader } from "./rows/row.ts";
 import { decodeNames, decodeSetting, encodeNames, encodeSetting, type SettingNames } from "./rows/setting-row.ts";
 import type { StagedRows } from "./rows/staged-rows.ts";
 
-/** Puts, changes or deletes one. */
+/** Creates, updates or deletes an item. */
 export interface SettingChange extends SettingId {
   /** Null deletes it. */
   readonly value: Uint8Array | null;
-  /** Nothing changes when the document is there (`absent`), is not (`present`), or is not the one with this `Setting.index`. */
+  /**
+   * The precondition: none (`any`), the item does not exist (`absent`), exists (`present`), or has this
+   * `MetadataItem.index`.
+   */
   readonly expected: "any" | "absent" | "present" | number;
 }
 
-/** One as it is taken to another cluster. */
+/** An item without its index, as it is copied to another cluster. */
 export interface PlainSetting extends SettingId {
   readonly value: Uint8Array;
 }
 
 export interface Setting extends PlainSetting {
-  /** Place in the log of the command that put it last. So a document that was deleted and made anew is another one. */
+  /** The log index of the command that last put it. Distinguishes an item that was deleted and created again. */
   readonly index: number;
 }
 
-/** What became of one; `value` is null when it was deleted. */
+/** An item after a change. `value` is null if it was deleted. */
 export interface ChangedSetting extends SettingId {
   readonly value: Uint8Array | null;
   readonly index: number;
 }
 
-/** The settings as the commands of a batch so far have left them. */
+/** The cluster metadata, including the changes that the current batch has staged. */
 export class SettingTable {
   readonly #rows: StagedRows;
   readonly #crc32: Crc32;
   readonly #limits: MachineLimits;
   readonly #changes: ChangedSetting[] = [];
-  /** As the batch has read them: most of its commands come with the same few tokens. */
+  /** Items that the batch has read. Most of its commands use the same few tokens. */
   readonly #read = new Map<string, Setting | undefined>();
 
   constructor(rows: StagedRows, { crc32, limits }: { readonly crc32: Crc32; readonly limits: MachineLimits }) {
@@ -59,7 +62,7 @@ export class SettingTable {
     this.#limits = limits;
   }
 
-  /** Those of the batch, in order. */
+  /** The batch's changes, in order. */
   get changes(): readonly ChangedSetting[] {
     return this.#changes;
   }
@@ -72,7 +75,7 @@ export class SettingTable {
     return setting;
   }
 
-  /** `index` is that of the command. */
+  /** `index` is the command's log index. */
   change({ space, name, value, expected }: SettingChange, index: number): Result {
     const id = { space, name };
     const present = this.get(id);
@@ -99,14 +102,14 @@ export class SettingTable {
   }
 }
 
-/** All of them, by spaces and in order of names. */
+/** All items, sorted by space and name. */
 export function readSettings(rows: RowReader, crc32: Crc32): readonly Setting[] {
   return settingSpaces.flatMap((space) =>
     readNames(rows, space, crc32).names.flatMap((name) => readSetting(rows, { space, name }, crc32) ?? []),
   );
 }
 
-/** The rows of settings that all were put by the entry at `index`. `settings` are in order of names. */
+/** The rows for items that were all put by the entry at `index`. `items` must be sorted by name. */
 export function rowsOfSettings(settings: readonly PlainSetting[], index: number, crc32: Crc32): readonly Row[] {
   return settingSpaces.flatMap((space) => {
     const own = settings.filter((setting) => setting.space === space);
@@ -141,7 +144,7 @@ function withName(names: readonly Uint8Array[], name: Uint8Array): readonly Uint
   return place < 0 ? [...names, name] : [...names.slice(0, place), name, ...names.slice(place)];
 }
 
-/** What a document counts; nothing when there is none. */
+/** The size that an item counts towards the limit; 0 if it does not exist. */
 function bytesOf(name: Uint8Array, value: Uint8Array | null): number {
   return value === null ? 0 : name.length + value.length;
 }

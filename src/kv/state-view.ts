@@ -1,7 +1,6 @@
 /**
  * @module
- * The state as a reader sees it: what ingress answers reads from, on its own thread, while the store goes on
- * writing.
+ * The read interface to the state. Ingress serves reads through it on its own thread, while the store keeps writing.
  */
 
 import type { Result } from "./result.ts";
@@ -12,24 +11,28 @@ import type { Setting } from "./setting.ts";
 import type { Transaction } from "./transaction.ts";
 
 export interface KeyRead {
-  /** The store revision that `record` belongs to, exactly. */
+  /** The exact store revision at which `record` was read. */
   readonly revision: number;
   readonly record: KeyRecord | undefined;
 }
 
-/** Read-only. Every function throws a StorageError when a row does not verify: it is never answered. */
+/** Read-only. Every function throws a StorageError for a corrupt row, which is never served. */
 export interface StateView {
-  /** Synchronous: one key as of now, at the least cost. */
+  /** Reads one key's current record, synchronously and at the lowest cost. */
   read(key: Uint8Array): KeyRead;
-  /** The revision applied here. */
+  /** The revision applied on this node. */
   revision(): number;
-  /** The whole state as of now, for answers whose parts have to agree. Synchronous; must be closed soon. */
+  /**
+   * Opens a consistent view of the current state, for responses that need several reads. Synchronous; close it soon.
+   */
   moment(): StateMoment;
-  /** What is read from its moments afterwards rejects with `MomentClosedError`. */
+  /** Later reads from its read views reject with `ReadViewClosedError`. */
   close(): Promise<void>;
 }
 
-/** The state was replaced or closed under a reader: what it was reading can be asked for again, and may be compacted. */
+/**
+ * The state was replaced or closed during a read. The read can be retried, but its revision may be compacted by then.
+ */
 export class MomentClosedError extends Error {
   constructor() {
     super("the state that was being read has been replaced by a newer one");
@@ -37,16 +40,18 @@ export class MomentClosedError extends Error {
   }
 }
 
-/** Whether a moment can say what was at a revision: not when history before `compactedRevision` is gone, nor of what is not applied here. */
+/**
+ * Whether a view can read a revision: `compacted` below `compactedRevision`, `future` if not yet applied on this node.
+ */
 export type RevisionAvailability = "compacted" | "readable" | "future";
 
-/** The state as of one revision, however long it is held. Holding it keeps disk space: minutes, not hours. */
+/** A fixed view of the state at one revision. It pins disk space, so hold it for minutes at most. */
 export interface StateMoment {
-  /** Exactly: what this moment shows. */
+  /** The exact revision of this view. */
   readonly revision: number;
-  /** The oldest revision that can be asked for; 0 when nothing was compacted yet. The same on every node. */
+  /** The oldest readable revision; 0 if nothing was compacted yet. The same on every node. */
   readonly compactedRevision: number;
-  /** Changes above it are still here: at most `compactedRevision`, and how far below that is each node's own. */
+  /** This node still has the changes above this revision. At most `compactedRevision`, and differs between nodes. */
   readonly historyFrom: number;
   /** The last entry applied. */
   readonly appliedIndex: number;
@@ -54,12 +59,12 @@ export interface StateMoment {
   readonly time: number;
   availabilityOf(revision: number): RevisionAvailability;
   get(key: Uint8Array): KeyRecord | undefined;
-  /** What the key was at that revision, which must be "readable". Given up, as if it had not been there, once it is not wanted. */
+  /** The key's record at `revision`, which must be "readable". Resolves to undefined once `isWanted` returns false. */
   getAt(key: Uint8Array, revision: number, isWanted: () => boolean): Promise<KeyRecord | undefined>;
-  /** Lists keys; closed by the caller, before the moment. */
+  /** Lists keys. The caller must close the cursor before the view. */
   range(query: RangeQuery): RangeCursor;
   changes(ask: ChangesAsk): Promise<ChangesRead>;
-  /** Answers a transaction that only reads (`isReadOnly`): `txn`, or `tooLarge`. */
+  /** Runs a read-only transaction (`isReadOnly`). The result is `txn` or `tooLarge`. */
   transact(transaction: Transaction): Promise<Result>;
   lease(leaseId: number): Lease | undefined;
   /** At most `limit` leases with ids above `after`, ascending. */
@@ -79,14 +84,14 @@ export interface RangeQuery {
   readonly values: boolean;
 }
 
-/** What one step may read at most, whether items come of it or not. */
+/** The most that one step may read, including rows that produce no item. */
 export interface StepBounds {
   readonly rowsMax: number;
   readonly bytesMax: number;
 }
 
 export interface RangeStep {
-  /** In order; may be none although more follow. */
+  /** In order. May be empty although more follow. */
   readonly items: readonly KeyItem[];
   /** Whether the range has been read to its end. */
   readonly done: boolean;
@@ -103,40 +108,46 @@ export interface ChangesAsk {
   readonly after: ChangePosition;
   /** Only changes of keys in one of these; null: all. */
   readonly ranges: readonly KeyRange[] | null;
-  /** Of these, only changes of keys for which it says so. Asked at any time until the changes are given. */
+  /** A further filter on keys. May be called at any time until the changes are returned. */
   readonly isWanted?: (key: Uint8Array) => boolean;
-  /** What is read at most, roughly: the bytes of one chunk of history more. */
+  /** The approximate limit on bytes read. May be exceeded by one history chunk. */
   readonly bytesMax: number;
 }
 
-/** One change of one key; `ordinal` is its place in its command, from 0, over all keys. */
+/** One change of one key. `ordinal` is its index among all changes of its command, from 0. */
 export interface KeyChange extends ChangePosition {
   readonly key: Uint8Array;
   /** Null: the key was deleted. */
   readonly record: KeyRecord | null;
-  /** What the key was before; null when it was not there. */
+  /** The key's previous record; null if it did not exist. */
   readonly previous: KeyRecord | null;
 }
 
 export interface ChangesRead {
   /** In order, without gaps up to `through`. */
   readonly changes: readonly KeyChange[];
-  /** Everything up to here is given; ask `after` it next. In the middle of a command only when its changes exceed the bounds. */
+  /**
+   * All changes up to here are returned; pass it as the next `after`. Within a command only if its changes exceed the
+   * limit.
+   */
   readonly through: ChangePosition;
-  /** Whether the moment holds more changes above `through`. */
+  /** Whether the view has more changes above `through`. */
   readonly more: boolean;
 }
 
 export interface Lease {
   readonly leaseId: number;
   readonly ttlMs: number;
-  /** Cluster time before which it does not expire. It has so long left at the moment's `time`, less what has passed since that was applied here. */
+  /**
+   * The lease cannot expire before this cluster time. Time left = this − the view's `time` − the time since that was
+   * applied here.
+   */
   readonly dueTime: number;
-  /** Moves on whenever the lease is kept alive. */
+  /** Increases with each keep-alive. */
   readonly renewal: number;
   /** How many keys are attached. */
   readonly keys: number;
-  /** Granted with a put, for its key alone: it goes when that key is deleted or put without it. */
+  /** Granted by a put for that one key. Removed when the key is deleted or put without this lease. */
   readonly implicit: boolean;
 }
 

@@ -1,8 +1,8 @@
 /**
  * @module
- * The document that stands for a token among the settings. It holds a hash of the secret, never the secret.
+ * A token's document in the cluster metadata. It holds a hash of the secret, never the secret.
  *
- * `[version, SHA-256 of the secret, end in milliseconds since 1970 or 0, observe, admin, prefixes to read, prefixes to write]`
+ * `[version, SHA-256 of the secret, expiry in Unix milliseconds or 0, observe, admin, read prefixes, write prefixes]`
  */
 
 import type { ResultCodec } from "./machine/idempotency.ts";
@@ -11,7 +11,7 @@ import { isBytes } from "./rows/bytes.ts";
 
 export interface Token {
   readonly hash: Uint8Array;
-  /** Milliseconds since 1970, which each node compares with its own clock; 0: it has no end. */
+  /** The expiry in Unix milliseconds, which each node compares with its own clock; 0: never expires. */
   readonly endsAtMs: number;
   readonly rights: Rights;
 }
@@ -24,7 +24,7 @@ export function tokenToWire({ hash, endsAtMs, rights }: Token): unknown[] {
   return [version, hash, endsAtMs, observe, admin, read, write];
 }
 
-/** Undefined for what is no token: then nobody has it. */
+/** Undefined for a malformed document, which then authenticates no client. */
 export function decodeToken(value: Uint8Array, codec: Pick<ResultCodec, "decode">): Token | undefined {
   try {
     return tokenFromWire(codec.decode(value));

@@ -1,6 +1,6 @@
 /**
  * @module
- * Transactions: compares, and what is done when they all hold or when one does not.
+ * Transactions: compares, and the operations to run if they all hold or if one fails.
  */
 
 import { compareBytes, type KeyRange, successorOf } from "./rows/keys.ts";
@@ -13,8 +13,8 @@ export const numberTargets = ["version", "createRevision", "modRevision"] as con
 export type NumberTarget = (typeof numberTargets)[number];
 
 /**
- * What must hold of a key. One that is not there has version and revisions 0, and no value: whatever is asked of
- * its value does not hold, "!=" included. Values are ordered by bytes.
+ * A condition on a key. A missing key has version and revisions 0, and no value: every compare of its value fails,
+ * including "!=". Values are ordered by bytes.
  */
 export type Compare =
   | {
@@ -40,7 +40,7 @@ export type TransactionOperation =
       readonly ttlMs: number;
     }
   | { readonly kind: "get"; readonly key: Uint8Array }
-  /** At most `limit` items (1 to `rangeLimitMax`); without `values` they come without their value. */
+  /** At most `limit` items (1 to `rangeLimitMax`). Their values are included only if `values` is true. */
   | {
       readonly kind: "range";
       readonly range: KeyRange;
@@ -52,16 +52,16 @@ export type TransactionOperation =
   | { readonly kind: "deleteRange"; readonly range: KeyRange }
   | { readonly kind: "txn"; readonly transaction: Transaction };
 
-/** Each operation sees what those before it did. All or nothing, in one revision. */
+/** Atomic, in one revision. Each operation sees the effects of the earlier ones. */
 export interface Transaction {
   readonly compares: readonly Compare[];
-  /** Done when all compares hold. */
+  /** Runs if all compares hold. */
   readonly success: readonly TransactionOperation[];
-  /** Done when one does not. */
+  /** Runs if any compare fails. */
   readonly failure: readonly TransactionOperation[];
 }
 
-/** All operations and compares, in both branches and in nested transactions; a nested one counts as an operation too. */
+/** Counts operations and compares in both branches and in nested transactions. A nested one is an operation too. */
 export function sizeOf(transaction: Transaction): { readonly operations: number; readonly compares: number } {
   let compares = transaction.compares.length;
   let operations = 0;
@@ -75,7 +75,7 @@ export function sizeOf(transaction: Transaction): { readonly operations: number;
   return { operations, compares };
 }
 
-/** Whether it changes nothing, whatever its compares say: then it needs no place in the log. */
+/** Whether neither branch changes anything. Such a transaction needs no log entry. */
 export function isReadOnly({ success, failure }: Transaction): boolean {
   return [...success, ...failure].every(
     (operation) =>
@@ -86,14 +86,14 @@ export function isReadOnly({ success, failure }: Transaction): boolean {
 }
 
 /**
- * Whether some way through the transaction changes a key twice. Judged without the state: the keys and ranges that
- * are put or deleted along one way must not overlap, whether there is such a key or not.
+ * Whether some path through the transaction changes a key twice. Independent of the state: the keys and ranges put or
+ * deleted along one path must not overlap, whether or not such a key exists.
  */
 export function changesKeyTwice(transaction: Transaction): boolean {
   return changesOf(transaction) === null;
 }
 
-/** What any way through it may change; null when along one way a key is changed twice. */
+/** The ranges that any path may change; null if one path changes a key twice. */
 function changesOf({ success, failure }: Transaction): readonly KeyRange[] | null {
   const ways: KeyRange[] = [];
   for (const branch of [success, failure]) {
@@ -146,7 +146,7 @@ export function rangeOfPrefix(prefix: Uint8Array): KeyRange {
   let end = prefix.length;
   while (end > 0 && prefix[end - 1] === 0xff) end--;
   if (end === 0) return { from: prefix, to: null };
-  // A copy: `slice` of a Buffer is none.
+  // Not `slice`, which does not copy a Buffer.
   const to = new Uint8Array(prefix.subarray(0, end));
   to[end - 1] = (to[end - 1] ?? 0) + 1;
   return { from: prefix, to };

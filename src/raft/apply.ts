@@ -1,6 +1,6 @@
 /**
  * @module
- * Handing committed entries to the state machine, in order and once each (§5.3), within a bound.
+ * Passes committed entries to the state machine, in order and once each (§5.3), with a limit on the bytes in flight.
  */
 
 import { assert, itemAt } from "./assert.ts";
@@ -14,21 +14,21 @@ import type { Entry, LogIndex } from "./types.ts";
 
 const nothing: readonly Entry[] = [];
 
-/** Entries that are ready are held back for more to come, when nobody waits for them, below this many. */
+/** A deferrable apply waits for more entries while fewer than this many are ready. */
 const patientEntriesMax = 128;
-/** And below this many while the disk writes others: what a leader waits for goes first on a processor that is shared. */
+/** The same limit during a log write: on a shared processor, the write that a leader waits for has priority. */
 const patientWhileWritingMax = 512;
 
 /**
- * The next entries to execute: committed and durable here, and no more than may be under way.
+ * Returns the next entries to apply: committed, durable on this node, and within the limit on bytes in flight.
  *
- * Each call that gives entries costs the state machine a batch. So a patient one waits while fewer than 128 entries are
- * ready, or fewer than 512 while the log is being written. It waits only if another commit is due: there is a leader, and
- * the log goes on above these entries. It waits only while the tail has room for them, and no read was granted here that has
- * to see them.
+ * Each non-empty result costs the state machine a batch. So a deferrable call returns nothing while fewer than 128
+ * entries are ready, or fewer than 512 during a log write. It defers only if another commit is expected (there is a
+ * leader, and the log extends beyond these entries), the in-memory tail has capacity for them, and no read granted on
+ * this node needs them.
  *
- * If the next commit does not come, the caller has to ask impatiently. Without a leader none comes, and a campaign may wait
- * until what is committed is applied.
+ * If the next commit does not come, the caller must call again without `deferrable`. No commit comes without a leader,
+ * and a campaign may have to wait until the committed entries are applied.
  */
 export function takeApply(state: RaftState, patient: boolean): readonly Entry[] {
   const { log, applying, options } = state;
@@ -37,7 +37,7 @@ export function takeApply(state: RaftState, patient: boolean): readonly Entry[] 
   if (state.installing !== null || from >= end || applying.bytes >= options.applyingBytesMax) return nothing;
   const isCommitDue = end <= log.lastIndex && state.leaderId !== null;
   const heldMax = state.writes.pending.length > 0 ? patientWhileWritingMax : patientEntriesMax;
-  // Held back further, what fills the tail would have to be read back from disk.
+  // If deferred any longer, entries would drop out of the tail and have to be read back from disk.
   const isTailFull = from <= log.tailFirst && log.tailBytes > options.tailBytesMax / 2;
   const isAwaited = from <= state.reads.grantedIndex;
   if (patient && !isAwaited && isCommitDue && !isTailFull && end - from < heldMax) return nothing;
@@ -54,12 +54,12 @@ export function takeApply(state: RaftState, patient: boolean): readonly Entry[] 
 }
 
 /**
- * A change of members is executed once it cannot be forgotten any more that it is committed. So whoever counts with the new
- * members can tell the others after a restart. Gives the end of what may be executed now.
+ * Returns the end of the range that may be applied now. A membership change is applied only after this node has durably
+ * recorded that it is committed. So a node that uses the new configuration can still tell the others after a restart.
  */
 function endOfRemembered(state: RaftState, end: LogIndex): LogIndex {
   const { log, bootScan, start } = state;
-  // Nothing is kept beside this log, or there is no change to come, as almost always.
+  // The usual case is that no change is pending. Start number 0 means that this node stores no peer records.
   if (start.number === 0 || (bootScan === null && (log.changes.at(-1)?.index ?? 0) <= log.emittedIndex)) return end;
   const [found, knownEnd] = bootScan === null ? [nothing, end] : [bootScan.found, Math.min(end, bootScan.nextIndex)];
   const changes = [...found, ...log.changes].filter(({ index }) => index > log.emittedIndex && index < knownEnd);
@@ -72,12 +72,15 @@ function endOfRemembered(state: RaftState, end: LogIndex): LogIndex {
   return state.changeRecordId > 0 ? first.index : knownEnd;
 }
 
-/** Is there something that could be executed and was not handed on, for want of room or because it is being read back? */
+/**
+ * Whether applicable entries are still waiting, because of the in-flight limit or because they are being read from
+ * disk.
+ */
 export function hasMoreToApply({ log }: RaftState): boolean {
   return log.emittedIndex < appliableIndex(log);
 }
 
-/** Takes what was read back from disk, when it is what comes next. */
+/** Accepts entries that were read back from disk, if they are the next to apply. */
 export function takeReadForApply(state: RaftState, from: LogIndex, entries: readonly Entry[]): void {
   const { log, applying } = state;
   if (applying.awaitedFrom !== from) return;
@@ -85,18 +88,18 @@ export function takeReadForApply(state: RaftState, from: LogIndex, entries: read
   if (from === log.emittedIndex + 1) applying.read = entries;
 }
 
-/** The state machine has come to `index`. Changes of members count from here on. */
+/** The state machine has applied everything up to `index`. Membership changes take effect here. */
 export function onApplied(state: RaftState, index: LogIndex): void {
   const { log, applying } = state;
-  // An installed snapshot may have overtaken what was still being executed.
+  // An installed snapshot may have overtaken the entries that were still being applied.
   if (index <= log.appliedIndex) return;
-  assert(index <= log.emittedIndex, "only what was handed on is applied");
+  assert(index <= log.emittedIndex, "only emitted entries are applied");
   log.appliedIndex = index;
   while (applying.chunks.length > 0 && itemAt(applying.chunks, 0).lastIndex <= index) {
     const { bytes } = itemAt(applying.chunks, 0);
     applying.chunks.shift();
     applying.bytes -= bytes;
-    // Entries of older terms were never counted here, so that it may be less.
+    // Entries of older terms were never added to this counter, so it is clamped at 0.
     state.uncommittedBytes = Math.max(0, state.uncommittedBytes - bytes);
   }
   while (applying.changes.length > 0 && itemAt(applying.changes, 0).index <= index) {
@@ -106,7 +109,7 @@ export function onApplied(state: RaftState, index: LogIndex): void {
   }
 }
 
-/** Nothing that was handed on or read back counts any more: a snapshot has replaced it. */
+/** Discards the entries that were emitted or read back, because a snapshot has replaced them. */
 export function forgetApplying(state: RaftState): void {
   Object.assign(state.applying, { chunks: [], bytes: 0, changes: [], awaitedFrom: 0, read: [] });
 }
@@ -117,9 +120,9 @@ function readyEntries(state: RaftState, from: LogIndex, end: LogIndex): readonly
   applying.read = nothing;
   if (from >= log.tailFirst) return sliceLog(log, from, end, options.applyingBytesMax - applying.bytes);
   if (read.length > 0) {
-    assert(itemAt(read, 0).index === from, "what was read back is what comes next");
+    assert(itemAt(read, 0).index === from, "the entries read back are the next to apply");
     const ready = from + read.length <= end ? read : read.slice(0, end - from);
-    // While it was held back a leader may have overwritten its end, which was not committed then.
+    // While the apply was deferred, a leader may have overwritten the last entries, which were uncommitted then.
     const last = itemAt(ready, ready.length - 1);
     if (termAt(log, last.index) === last.term) return ready;
   }

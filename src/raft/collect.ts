@@ -1,6 +1,6 @@
 /**
  * @module
- * The end of a turn: all that the steps since the last one want done.
+ * Collects the effects of all inputs since the last call.
  */
 
 import { takeApply } from "./apply.ts";
@@ -18,19 +18,21 @@ import { announceHistory } from "./rollback/contradiction.ts";
 import { continueInquiry } from "./rollback/inquiry.ts";
 import type { RaftState } from "./state.ts";
 
-/** How a turn ends. */
 export interface CollectOptions {
-  /** Nobody waits for the state: what is committed may go to it a little later, with what follows. */
+  /** No request waits for the state machine, so committed entries may be applied a little later, in a larger batch. */
   readonly patient: boolean;
-  /** What is for followers that the quorum does not need may wait. If any does (`hasDeferred`), a turn without this is due soon. */
+  /**
+   * Allows deferring messages to followers that the quorum does not need. If any are deferred (`hasDeferred`), the
+   * caller must soon collect without this option.
+   */
   readonly thrifty?: boolean;
 }
 
 const impatient: CollectOptions = { patient: false };
 
 /**
- * Gives every effect once. Call it after any number of steps, the more the fewer messages and writes: one
- * append, one read round, and as few AppendEntries a follower as its bounds allow.
+ * Returns every effect once. Call it after any number of steps; the more steps, the fewer messages and writes. It
+ * yields one append, one read round, and as few AppendEntries per follower as the limits allow.
  */
 export function collect(state: RaftState, { patient, thrifty = false }: CollectOptions = impatient): Effects {
   if (state.role === "leader") {
@@ -73,29 +75,29 @@ export function collect(state: RaftState, { patient, thrifty = false }: CollectO
   };
 }
 
-/** Most turns leave most lists empty: those cost nothing. */
+/** Most lists are empty most of the time, and then nothing is allocated. */
 function drain<T>(items: T[]): readonly T[] {
   return items.length === 0 ? nothing : items.splice(0);
 }
 
 const nothing: readonly never[] = [];
 
-/** Ends the node, by an assertion, when the state is one that no sequence of inputs may lead to. */
+/** Fails an assertion, which stops the node, if no sequence of inputs should lead to this state. */
 export function checkInvariants(state: RaftState): void {
   const { log, writes, options } = state;
   assert(log.startIndex <= log.appliedIndex, "what is compacted has been applied");
-  assert(log.appliedIndex <= log.emittedIndex, "what is applied was handed on");
-  assert(log.emittedIndex <= appliableIndex(log), "what is handed on is committed and durable");
+  assert(log.appliedIndex <= log.emittedIndex, "applied entries were emitted");
+  assert(log.emittedIndex <= appliableIndex(log), "emitted entries are committed and durable");
   assert(log.commitIndex <= log.lastIndex, "what is committed is in the log");
-  assert(log.persistedIndex <= log.writtenIndex, "what is durable was handed to the disk");
-  assert(log.writtenIndex === log.lastIndex, "everything is with the disk when a turn ends");
+  assert(log.persistedIndex <= log.writtenIndex, "durable entries were sent to the disk");
+  assert(log.writtenIndex === log.lastIndex, "collect sends every entry to the disk");
   assert(log.tailFirst <= log.persistedIndex + 1, "what is not durable is in memory");
   assert(writes.durableTerm <= state.currentTerm, "the disk is never ahead of memory");
   assert(state.role !== "leader" || writes.durableTerm === state.currentTerm, "a leader's term is durable");
   assert(state.role === "leader" || state.progress.length === 0, "only a leader keeps progress");
-  assert((state.leaderId === state.id) === (state.role === "leader"), "a node leads exactly when it says so");
-  assert(state.reads.local.length <= options.pendingReadsMax, "reads that wait are bounded");
+  assert((state.leaderId === state.id) === (state.role === "leader"), "leaderId is the node's own id exactly when it leads");
+  assert(state.reads.local.length <= options.pendingReadsMax, "pending reads are bounded");
   for (const { nextIndex, matchIndex } of state.progress) {
-    assert(matchIndex <= log.lastIndex && matchIndex < nextIndex, "what is to be sent lies above what matches");
+    assert(matchIndex <= log.lastIndex && matchIndex < nextIndex, "matchIndex is in the log and below nextIndex");
   }
 }

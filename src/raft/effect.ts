@@ -1,6 +1,6 @@
 /**
  * @module
- * All that the core wants done. `collect` gives it after any number of steps.
+ * The outputs of the core, which `collect` returns after any number of steps.
  */
 
 import type { Message, ProposalRefusal } from "./message.ts";
@@ -18,80 +18,83 @@ import type {
 } from "./types.ts";
 
 /**
- * One write to the log: atomic, synced, answered by `persisted` in the order of ids.
+ * One write to the log: atomic, synced, and acknowledged by `persisted` in id order.
  *
- * Entries replace everything from the index of the first on. `hardState` is null when it has not changed.
+ * The entries replace everything from the first one's index on. `hardState` is null when it has not changed.
  */
 export interface Append {
   readonly writeId: WriteId;
-  /** The term of the last entry of the whole log after this write. */
+  /** The term of the log's last entry after this write. */
   readonly term: Term;
-  /** The last index of the whole log after this write. */
+  /** The log's last index after this write. */
   readonly lastIndex: LogIndex;
   readonly hardState: HardState | null;
   readonly entries: readonly Entry[];
 }
 
-/** Entries below the core's memory, [from, to), at most `bytesMax` but at least one. */
+/** A request for entries in [from, to) that are no longer in memory: up to `bytesMax`, but at least one entry. */
 export interface ReadEntries {
   readonly from: LogIndex;
   readonly to: LogIndex;
   readonly bytesMax: number;
 }
 
-/** What an observer may want to show; nothing is decided by it. */
+/** The node's status, for reporting only. */
 export interface Status {
   readonly role: Role;
   readonly term: Term;
   readonly leaderId: NodeId | null;
   readonly commitIndex: LogIndex;
   readonly lastLogIndex: LogIndex;
-  /** Applied here. */
+  /** The configuration applied on this node. */
   readonly configuration: Configuration;
-  /** Was this node a member once, and is none any more? It campaigns no longer. */
+  /** Whether this node has been removed from the cluster. It then no longer campaigns. */
   readonly removed: boolean;
 }
 
 export interface ReadGrant {
   readonly readId: number;
-  /** The state must have been applied up to here before the read is answered. */
+  /** The state must be applied up to this index before the read is served. */
   readonly readIndex: LogIndex;
 }
 
 export interface Remember {
-  /** Rises. */
+  /** Increases with each write. */
   readonly id: number;
   readonly record: WitnessRecord;
 }
 
 export interface Effects {
   /**
-   * May leave at once, in this order. The core itself has held back what must wait for a write
-   * until `persisted` covered it, so no caller can send too early.
+   * Can be sent at once, in this order. The core holds back messages that depend on a write until `persisted` covers
+   * it, so a caller cannot send too early.
    */
   readonly messages: readonly Message[];
   readonly append: Append | null;
   /** Committed and persisted here, in order, each once. */
   readonly apply: readonly Entry[];
   readonly readEntries: readonly ReadEntries[];
-  /** Stream this snapshot to `to`, then hand it `installSnapshotRequest` as `message` says. */
+  /** Stream the snapshot to `to`, then deliver `message`, its `installSnapshotRequest`. */
   readonly sendSnapshots: readonly { readonly to: NodeId; readonly message: Message }[];
   /**
-   * Reset the log to the snapshot, durably, then the state; then `snapshotInstalled`. The reset goes to the log after
-   * the `append` given with it and before all later ones, which count from the snapshot.
+   * Durably reset the log to the snapshot, then the state, then step `snapshotInstalled`. The reset reaches the log
+   * after the `append` returned with it and before all later appends, which continue from the snapshot.
    */
   readonly installSnapshot: SnapshotMetadata | null;
-  /** Entries up to here are covered by a durable snapshot and wanted by nobody. Null: as before. */
+  /** Entries up to this index are covered by a durable snapshot and no longer needed. Null: no change. */
   readonly compactTo: LogIndex | null;
-  /** Keep this beside the log in place of what was kept before, durably; then `remembered`. Null: as before. */
+  /** Durably replace the stored peer records, then step `peerRecordsSaved`. Null: no change. */
   readonly remember: Remember | null;
   readonly readsGranted: readonly ReadGrant[];
-  /** Not confirmed and never will be: ask again under another id. */
+  /** Reads that will never be confirmed. Retry with a new id. */
   readonly readsRefused: readonly number[];
-  /** Appended, or handed on, in `term`: lost for certain once an entry of a later term is applied without it. */
+  /**
+   * Appended or forwarded in `term`. Such a proposal is certainly lost if an entry of a later term is applied before
+   * it.
+   */
   readonly proposalsAccepted: readonly { readonly proposalId: number; readonly term: Term }[];
   readonly proposalsRefused: readonly { readonly proposalId: number; readonly reason: ProposalRefusal }[];
-  /** Why it has decided what: for people. */
+  /** Debug log lines that explain the core's decisions. */
   readonly notes: readonly string[];
   /** The applied configuration has changed since the last collect. */
   readonly configurationChanged: boolean;

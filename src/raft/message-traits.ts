@@ -1,18 +1,21 @@
 /**
  * @module
- * What each kind of message is. A new kind is placed here, and the compiler asks for it.
+ * The properties of each kind of message. The compiler requires an entry for every new kind.
  */
 
 import { unreachable } from "./assert.ts";
 import type { CampaignMessage, LeaderMessage, Message } from "./message.ts";
 
 interface MessageTraits {
-  /** Only the leader of its term says it. */
+  /** Only the leader of the message's term sends it. */
   readonly isOfLeader?: true;
   readonly isOfCampaign?: true;
-  /** Whoever says it takes itself for a member: one that was removed has to be told. */
+  /** The sender assumes that it is a member, so a removed sender must be notified. */
   readonly asksAsMember?: true;
-  /** It is said to any node, not to the leader as such: it does not tell a leader who answers for a member. */
+  /**
+   * Addressed to any node, not specifically to the leader, so it does not tell a leader which process acts for a
+   * member.
+   */
   readonly isForAnybody?: true;
 }
 
@@ -30,14 +33,14 @@ const traits: Readonly<Record<Message["kind"], MessageTraits>> = {
   timeoutNowRequest: { isForAnybody: true },
   transferRequest: {},
   forwardedProposal: {},
-  forwardedProposalRefused: {},
+  forwardedProposalRejected: {},
   readIndexRequest: { asksAsMember: true },
   leaseReadRequest: {},
   readIndexResponse: {},
   removalNotice: {},
-  witnessRequest: { asksAsMember: true, isForAnybody: true },
-  witnessResponse: { isForAnybody: true },
-  witnessNotice: { isForAnybody: true },
+  rollbackCheckRequest: { asksAsMember: true, isForAnybody: true },
+  rollbackCheckResponse: { isForAnybody: true },
+  peerRecordsNotice: { isForAnybody: true },
 };
 
 export function isOfLeader(message: Message): message is LeaderMessage {

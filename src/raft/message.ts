@@ -1,9 +1,9 @@
 /**
  * @module
- * What nodes say to each other (Figure 2, Figure 13; dissertation §3.10, §6.4).
+ * The messages between nodes (Figure 2, Figure 13; dissertation §3.10, §6.4).
  *
- * Divergence: heartbeats are messages of their own, not empty AppendEntries. They carry no
- * `prevLogIndex`, so that one to a follower that is still being probed costs nothing.
+ * Divergence: heartbeats are separate messages, not empty AppendEntries. They carry no `prevLogIndex`, so a heartbeat
+ * to a follower that is still being probed costs nothing.
  */
 
 import type { History, Reach, Start } from "./rollback/record.ts";
@@ -12,7 +12,9 @@ import type { ConfigurationChange, Entry, EntryId, LogIndex, NodeId, SnapshotMet
 interface Envelope {
   readonly from: NodeId;
   readonly to: NodeId;
-  /** The sender's term. A pre-vote request carries the term it would campaign in; a granted answer repeats it. */
+  /**
+   * The sender's term. A pre-vote request carries the term it would campaign in, and a granting response repeats that.
+   */
   readonly term: Term;
 }
 
@@ -45,7 +47,7 @@ export interface HeartbeatRequest extends Envelope {
   readonly kind: "heartbeatRequest";
   /** Never above the follower's match: a heartbeat proves nothing about its log. */
   readonly leaderCommit: LogIndex;
-  /** Confirms, when a quorum echoes it, every read asked up to this round (dissertation §6.4). 0: none. */
+  /** When a quorum echoes it, all reads up to this round are confirmed (dissertation §6.4). 0: none. */
   readonly readRound: number;
 }
 
@@ -55,8 +57,8 @@ export interface HeartbeatResponse extends Envelope {
 }
 
 /**
- * What all of a campaign's messages carry, whatever the terms of the two: the last entry that the sender knows to be
- * committed. A log that holds the same entry holds all that is committed up to it.
+ * Every campaign message carries the last entry that the sender knows to be committed, whatever the terms of sender and
+ * receiver. A log that has this entry has all committed entries up to it.
  */
 interface OfCampaign extends Envelope {
   readonly committed: EntryId;
@@ -77,7 +79,7 @@ export interface RequestVoteRequest extends OfCampaign {
   readonly kind: "requestVoteRequest";
   readonly lastLogIndex: LogIndex;
   readonly lastLogTerm: Term;
-  /** Asked for by the leader itself (dissertation §3.10): a live leader is no reason to refuse. */
+  /** The leader requested this election (dissertation §3.10), so a live leader is no reason to reject it. */
   readonly leadershipTransfer: boolean;
 }
 
@@ -90,22 +92,22 @@ export interface TimeoutNowRequest extends Envelope {
   readonly kind: "timeoutNowRequest";
 }
 
-/** Asks a follower to hand leadership on: `transferee` is to lead. Sent on to the leader. */
+/** A request to transfer leadership to `transferee`, which a follower forwards to the leader. */
 export interface TransferRequest extends Envelope {
   readonly kind: "transferRequest";
   readonly transferee: NodeId;
 }
 
-/** A snapshot has arrived whole and verified at `to`; its bytes travelled beside (Figure 13). */
+/** A snapshot has arrived at `to`, complete and verified. Its bytes were streamed separately (Figure 13). */
 export interface InstallSnapshotRequest extends Envelope {
   readonly kind: "installSnapshotRequest";
   readonly snapshot: SnapshotMetadata;
 }
 
 /**
- * Commands handed on to the leader of `term`, at most once: only that leader, in that term, appends
- * them, and nobody hands them on again. So they are certainly lost once a later term has committed.
- * `proposalId` rises with each that one process hands on: what arrives twice is known by it.
+ * A proposal forwarded to the leader of `term`, at most once. Only that leader appends it, only in that term, and it is
+ * never forwarded again. So if it is missing once a later term has committed, it is certainly lost. `proposalId`
+ * increases with each proposal that a process forwards, which reveals duplicates.
  */
 export interface ForwardedProposal extends Envelope {
   readonly kind: "forwardedProposal";
@@ -114,8 +116,8 @@ export interface ForwardedProposal extends Envelope {
 }
 
 /**
- * The configuration that the sender has applied, as of `appliedIndex`, does not hold the receiver: who knew itself a
- * member at or before that index has been removed. Says so whatever the terms of the two are.
+ * The sender's configuration as of `appliedIndex` does not include the receiver. If the receiver was a member at or
+ * before that index, it has been removed. Valid whatever the terms of the two nodes.
  */
 export interface RemovalNotice extends Envelope {
   readonly kind: "removalNotice";
@@ -134,7 +136,7 @@ export interface ReadIndexRequest extends Envelope {
   readonly readId: number;
 }
 
-/** As a ReadIndexRequest, but a lease of the leader will do. Answered by a ReadIndexResponse. */
+/** Like `ReadIndexRequest`, but the leader's lease is sufficient. The response is a `ReadIndexResponse`. */
 export interface LeaseReadRequest extends Envelope {
   readonly kind: "leaseReadRequest";
   readonly readId: number;
@@ -147,36 +149,36 @@ export interface ReadIndexResponse extends Envelope {
 }
 
 /**
- * A node that has started asks whether its disk once held more (`inquiry.ts`). `term` is what its disk holds. Nothing is
- * said of terms by these three, nor settled.
+ * A starting node asks whether its disk was rolled back (`rollback-check.ts`). `term` is the term on its disk. The
+ * three rollback messages never change the receiver's term.
  */
 export interface WitnessRequest extends Envelope {
   readonly kind: "witnessRequest";
   readonly lastIndex: LogIndex;
   readonly start: Start;
-  /** Those before it that its disk knows, oldest first. */
+  /** The earlier starts that its disk has recorded, oldest first. */
   readonly startsBefore: readonly Start[];
-  /** Does it know already that its disk held more? */
+  /** Whether the sender already knows that it was rolled back. */
   readonly isSetBack: boolean;
 }
 
 export interface WitnessResponse extends Envelope {
   readonly kind: "witnessResponse";
-  /** Of the start that asked. */
+  /** The start token from the request. */
   readonly token: number;
-  /** Does the sender remember more of that disk than the question says that it holds? */
+  /** Whether the sender's peer record shows more on the requester's disk than the request reports. */
   readonly holdsLess: boolean;
-  /** What it remembers. */
+  /** The requester's position according to that record. */
   readonly reach: Reach;
-  /** The last other start that it remembers; null: none. */
+  /** The requester's last recorded start, unless it is the current one; otherwise null. */
   readonly startKnown: Start | null;
-  /** Where the sender's own log ends. */
+  /** The last entry of the sender's log. */
   readonly last: EntryId;
-  /** The last entry that the sender knows to be committed, or where the other log ends, if that is before. */
+  /** The last entry that the sender knows to be committed, capped at the end of the requester's log. */
   readonly committed: EntryId;
-  /** Who votes, as the sender has applied it, or after changes that its log holds beyond that. */
+  /** The voters in the sender's applied configuration, and after each later change in its log. */
   readonly voters: readonly Voter[];
-  /** From level 5 on. */
+  /** Since cluster version 5. */
   readonly history?: History;
 }
 
@@ -185,11 +187,11 @@ export interface Voter {
   readonly incarnation: string;
 }
 
-/** How far each member's log reaches, durably, as the leader of `term` knows it. */
+/** The durable end of each member's log, as known to the leader of `term`. */
 export interface WitnessNotice extends Envelope {
   readonly kind: "witnessNotice";
   readonly reaches: readonly WitnessedReach[];
-  /** From level 5 on. */
+  /** Since cluster version 5. */
   readonly history?: History;
 }
 
@@ -199,13 +201,13 @@ export interface WitnessedReach {
   readonly index: LogIndex;
 }
 
-/** What only the leader of its term says. */
+/** Messages that only the leader of their term sends. */
 export type LeaderMessage = AppendEntriesRequest | HeartbeatRequest | InstallSnapshotRequest;
 
-/** A message of a campaign: an ask for a vote or a pre-vote, or its answer. */
+/** Vote and pre-vote requests, and their responses. */
 export type CampaignMessage = PreVoteRequest | PreVoteResponse | RequestVoteRequest | RequestVoteResponse;
 
-/** What nodes ask and tell each other of their disks. */
+/** Messages that serve to detect rollbacks. */
 export type WitnessMessage = WitnessRequest | WitnessResponse | WitnessNotice;
 
 export type Message =
@@ -226,7 +228,7 @@ export type Message =
   | RemovalNotice
   | WitnessMessage;
 
-/** What is asked to become entries: a batch of commands, or one change of members. */
+/** A request to append entries: a batch of commands, or one membership change. */
 export type Proposal =
   | { readonly kind: "commands"; readonly commands: readonly Uint8Array[] }
   | { readonly kind: "configuration"; readonly change: ConfigurationChange };
@@ -235,7 +237,7 @@ export type Proposal =
 export type ProposalRefusal =
   /** No leader is known, or it is not this node in this term. */
   | "noLeader"
-  /** Leadership is being handed over, or its holder is no voter any more. */
+  /** Leadership is being transferred, or the leader is no longer a voter. */
   | "transferring"
   /** Too many uncommitted bytes. */
   | "overloaded"
@@ -243,5 +245,5 @@ export type ProposalRefusal =
   | "configurationPending"
   /** It would leave no voter. */
   | "lastVoter"
-  /** It cannot follow the present configuration: an unknown id, a joint one entered twice. */
+  /** The change does not fit the current configuration: an unknown id, or a joint configuration entered twice. */
   | "invalidConfiguration";

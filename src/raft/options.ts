@@ -1,6 +1,6 @@
 /**
  * @module
- * What a core is made from: its bounds, and what its disk held.
+ * The arguments for creating a core: its limits, and the contents of its disk.
  */
 
 import type { WitnessRecord } from "./rollback/record.ts";
@@ -8,7 +8,7 @@ import type { Configuration, HardState, LogIndex, NodeId, SnapshotMetadata, Term
 
 export interface RaftOptions {
   readonly id: NodeId;
-  /** See `incarnation.ts`. Left out: whatever has this node's id is this node. */
+  /** See `incarnation.ts`. If omitted, any member with this node's id is this node. */
   readonly incarnation?: string;
   /** Seeds the generator that draws election timeouts. */
   readonly seed: number;
@@ -17,57 +17,58 @@ export interface RaftOptions {
   /** An election starts after more than this many ticks without a leader, and less than twice as many, at random. */
   readonly electionTimeoutTicks: number;
   readonly heartbeatTicks: number;
-  /** The same while a heartbeat brings no follower anything new, and all have answered the last one. */
+  /** The heartbeat interval while all followers are up to date and have responded to the last heartbeat. */
   readonly idleHeartbeatTicks: number;
   readonly preVote: boolean;
   /**
-   * A leader that has not heard from a quorum for an election timeout steps down (dissertation §6.2). `true`: that is asked
-   * once a timeout, so that it may take two; `eachTick`: it takes one. A leader that is heard and hears nobody keeps the
-   * others from an election until then.
+   * A leader that has not heard from a quorum for an election timeout steps down (dissertation §6.2). `true` checks
+   * once per timeout, so stepping down may take two timeouts; with `eachTick` it takes one. Until then, a leader that
+   * can send but not receive prevents an election.
    */
   readonly checkQuorum: boolean | "eachTick";
   /**
-   * Milliseconds that a node elects nobody once it has heard a leader, who may answer reads by the lease that this gives it.
-   * The same on all nodes of a cluster; 0: no leases. Otherwise the owner brings the time by `clock`, first in each turn.
+   * Milliseconds for which a node withholds its vote after hearing from a leader. This gives the leader a lease for
+   * reads. Must be equal on all nodes; 0 disables leases. With leases, the caller steps `clock` first in each batch of
+   * inputs.
    */
   readonly voteHoldMs: number;
-  /** Appends on their way to one follower. */
+  /** Appends in flight to one follower. */
   readonly inflightMessagesMax: number;
   readonly inflightBytesMax: number;
-  /** Commands of one AppendEntries; at least one entry goes. */
+  /** Bytes of commands in one AppendEntries. At least one entry is always sent. */
   readonly appendBytesMax: number;
-  /** Appended but not committed at the leader; more is refused as `overloaded`. */
+  /** Bytes appended but not committed at the leader. Further proposals are rejected as `overloaded`. */
   readonly uncommittedBytesMax: number;
-  /** Handed to the state machine and not applied yet; more waits in the log. */
+  /** Bytes passed to the state machine and not yet applied. Further entries wait in the log. */
   readonly applyingBytesMax: number;
-  /** Committed in this term and not applied by a follower; it acknowledges more only when that is applied. */
+  /** Bytes committed in this term that a follower has not applied. Beyond this, it withholds acknowledgements. */
   readonly unappliedBytesMax: number;
   /** The newest entries kept in memory. */
   readonly tailBytesMax: number;
-  /** Reads that wait for a leader or a confirmation; more are refused. */
+  /** Reads that wait for a leader or a confirmation. Further reads are rejected. */
   readonly pendingReadsMax: number;
-  /** Entries kept below a snapshot for followers that lag a little: so many, of so many bytes together. */
+  /** The entries kept below a snapshot for slightly lagging followers, limited by count and by bytes. */
   readonly trailingEntries: number;
   readonly trailingBytesMax: number;
-  /** Bytes kept for members that answer and lag further, or are being sent a snapshot. */
+  /** Bytes kept for responsive members that lag further or are receiving a snapshot. */
   readonly laggardBytesMax: number;
   /**
-   * `eager`: each follower hears of a commit at once, by an append without entries.
+   * `eager`: each follower is notified of a commit at once, by an empty append.
    *
-   * `withEntries`: a follower that still has an append to answer hears of it with the next append, or when it has answered.
-   * While entries follow each other closely, it hears of it with the next of them. That halves the messages.
+   * `withEntries`: a follower with an append in flight is notified with the next append, or after its response. While
+   * proposals follow each other closely, the next entries carry the commit index. That halves the messages.
    */
   readonly commitNotice: "eager" | "withEntries";
   /**
-   * How a leader makes sure that it still leads before it grants a read that another node asks for. `round`: a quorum answers
-   * heartbeats. `asker`: not where the leader and the voter that asks are a quorum.
+   * How a leader confirms its leadership before it grants another node's read. `round`: a quorum responds to
+   * heartbeats. `requester`: the round is skipped if the leader and the requesting voter form a quorum.
    */
   readonly readConfirmation: "round" | "asker";
-  /** The highest level whose entries, messages and snapshots this build reads (`level.ts`). */
+  /** The highest cluster version whose entries, messages and snapshots this build reads (`cluster-version.ts`). */
   readonly levelMax: number;
 }
 
-/** What log and state held when the node started; all zero and empty on a new one. */
+/** The contents of log and state at startup; all zero and empty on a new node. */
 export interface RaftBoot {
   readonly hardState: HardState;
   /** The newest durable snapshot; entries at and below it need not be there. */
@@ -79,14 +80,14 @@ export interface RaftBoot {
   readonly lastIndex: LogIndex;
   /** Cluster time of the last entry, of the snapshot when there is none. */
   readonly lastTime: number;
-  /** What the entries above `logStart` take on disk. Left out: not known. */
+  /** The size on disk of the entries above `logStart`. Omitted if unknown. */
   readonly logBytes?: number;
   readonly appliedIndex: LogIndex;
   /** As of `appliedIndex`. */
   readonly configuration: Configuration;
-  /** What was kept by `remember`, under the start of this process. Left out: nothing is kept, and nobody is asked. */
+  /** The saved peer records, with this process's start. If omitted, nothing is saved and no rollback check runs. */
   readonly witness?: BootWitness;
 }
 
-/** Without starts before this one, it is the first, or what was kept is lost. */
+/** Empty `startsBefore` means that this is the first start, or that the records were lost. */
 export type BootWitness = WitnessRecord;

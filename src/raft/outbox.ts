@@ -8,12 +8,12 @@ import type { Message } from "./message.ts";
 import type { RaftState } from "./state.ts";
 import type { EntryId, LogIndex } from "./types.ts";
 
-/** Leaves as soon as the current term is durable: at once, unless it has just begun. */
+/** Sends as soon as the current term is durable: at once, unless the term has just started. */
 export function send(state: RaftState, message: Message): void {
   state.outbox.messages.push(message);
 }
 
-/** Leaves when everything that this node has taken in by now is durable: entries, term and vote (Figure 2). */
+/** Sends once everything that this node has accepted so far is durable: entries, term and vote (Figure 2). */
 export function sendAfterWrite(state: RaftState, message: Message): void {
   const { afterWrite } = state.outbox;
   const previous = afterWrite.at(-1);
@@ -21,7 +21,7 @@ export function sendAfterWrite(state: RaftState, message: Message): void {
   afterWrite.push(message);
 }
 
-/** One acknowledgement a turn is enough: a higher match says all that a lower one did. */
+/** One acknowledgement per `collect` is enough, because a higher `matchIndex` implies a lower one. */
 function supersedes(message: Message, previous: Message): boolean {
   return (
     message.kind === "appendEntriesMatched" &&
@@ -32,13 +32,13 @@ function supersedes(message: Message, previous: Message): boolean {
   );
 }
 
-/** Asks for entries of [from, to), as many as one append takes. Answered by `entriesRead` with the same `from`. */
+/** Requests entries in [from, to), as many as fit in one append. The response is `entriesRead` with the same `from`. */
 export function askEntries(state: RaftState, from: LogIndex, to: LogIndex): void {
   const asked = state.outbox.readEntries.some((ask) => ask.from === from);
   if (!asked) state.outbox.readEntries.push({ from, to, bytesMax: state.options.appendBytesMax });
 }
 
-/** Written to be read by people; nothing depends on it. */
+/** Adds a debug log line. No logic depends on its text. */
 export function note(state: RaftState, text: string): void {
   state.outbox.notes.push(text);
 }

@@ -1,10 +1,10 @@
 /**
  * @module
- * How a command becomes an entry, or is certainly refused (§8), from any node.
+ * Proposals on any node: a command becomes an entry or is definitely rejected (§8).
  *
- * A proposal is handed on at most once, to the leader of a term that it names, which takes it once however often it
- * arrives; nobody else appends it. So what was accepted and is missing when an entry of a later term is applied is
- * lost for certain.
+ * A proposal is forwarded at most once, to the leader of the term that it names. That leader accepts it once, however
+ * often it arrives, and no other node appends it. So an accepted proposal that is still missing when an entry of a
+ * later term is applied is certainly lost.
  */
 
 import { changeRefusal } from "./members/membership.ts";
@@ -15,14 +15,14 @@ import { expectCommit } from "./replication/commit-notice.ts";
 import { type RaftState, type TakenForwards, wireIdsOfSeries } from "./state.ts";
 import type { NodeId } from "./types.ts";
 
-/** The newest forwards whose refusal is still understood; that of an older one says nothing. */
+/** The number of recent forwards that are tracked. The rejection of an older one is ignored. */
 const forwardsMax = 4096;
-/** Series of ids, of all senders together, whose last one a leader remembers. */
+/** The number of id series, over all senders, for which a leader tracks the last id. */
 const seriesMax = 1024;
-/** As log.ts counts an entry. */
+/** Matches `entryOverheadBytes` in log.ts. */
 const commandOverheadBytes = 32;
 
-/** Proposed at this node. Refused or accepted at once; a refusal may follow an acceptance, and is as certain. */
+/** Accepts or rejects a local proposal at once. A rejection may still follow an acceptance, and is equally definite. */
 export function onPropose(state: RaftState, proposalId: number, proposal: Proposal): void {
   const { outbox, currentTerm: term, leaderId } = state;
   if (state.role !== "leader" && leaderId !== null) {
@@ -35,8 +35,9 @@ export function onPropose(state: RaftState, proposalId: number, proposal: Propos
 }
 
 /**
- * Handed on by a node that took this one for the leader of the message's term, which may be over. Only the process that
- * led that term knows what it has taken: it alone refuses, once. For all others the term's end settles the proposal.
+ * Handles a proposal forwarded to this node as the leader of the message's term, which may have ended. Only the process
+ * that led that term knows what it has accepted, so only it sends a rejection, and only once. In all other cases the
+ * end of the term decides the outcome.
  */
 export function onForwardedProposal(state: RaftState, message: ForwardedProposal): void {
   if (message.term !== state.takenForwards.term || !takeOnce(state.takenForwards, message)) return;
@@ -56,8 +57,9 @@ export function onForwardedProposalRefused(state: RaftState, message: ForwardedP
 }
 
 /**
- * False for what has arrived before: appended again it would be executed twice, and a refusal would be a lie about the
- * first. One process numbers what it hands on upwards, and a link keeps its order, so that the last number tells.
+ * Returns false for a duplicate: appending it would execute it twice, and rejecting it would misreport the first copy.
+ * A process numbers its forwards in increasing order and a link preserves order, so the last id is enough to detect
+ * one.
  */
 function takeOnce({ lastIds }: TakenForwards, { from, proposalId }: ForwardedProposal): boolean {
   const series = `${from} ${Math.floor(proposalId / wireIdsOfSeries)}`;
@@ -70,7 +72,7 @@ function takeOnce({ lastIds }: TakenForwards, { from, proposalId }: ForwardedPro
   return true;
 }
 
-/** Appends it, or says why not. */
+/** Appends the proposal and returns null, or returns the reason for rejecting it. */
 function appendProposal(state: RaftState, proposal: Proposal): ProposalRefusal | null {
   if (state.role !== "leader") return "noLeader";
   if (state.transferee !== null || state.leavingIndex > 0) return "transferring";
@@ -87,7 +89,7 @@ function appendProposal(state: RaftState, proposal: Proposal): ProposalRefusal |
   }
 }
 
-/** Something always goes, however large, when nothing else is under way. */
+/** A proposal of any size is accepted while nothing else is in flight. */
 function isOverloaded(state: RaftState, commands: readonly Uint8Array[]): boolean {
   if (state.uncommittedBytes === 0) return false;
   let bytes = state.uncommittedBytes;

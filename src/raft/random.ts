@@ -1,6 +1,6 @@
 /**
  * @module
- * The seeded generator behind randomised election timeouts (§5.2): a number of state, no hidden source.
+ * The seeded generator for randomised election timeouts (§5.2). Its entire state is one number.
  */
 
 /** Advances with every draw; equal states draw equal numbers. */
@@ -21,9 +21,9 @@ export function drawBelow(random: RandomState, below: number): number {
 }
 
 /**
- * A whole election timeout, in (`electionTimeoutTicks`, 2 × `electionTimeoutTicks`). It is longer than
- * `electionTimeoutTicks`, never equal: the others ignore candidates for that many of their own ticks (§6). A candidate that
- * asked at exactly that tick could be ignored by all whose tick comes later, and would wait for another timeout.
+ * Draws an election timeout in (`electionTimeoutTicks`, 2 × `electionTimeoutTicks`). The lower bound is exclusive
+ * because the other nodes ignore candidates for that many of their own ticks (§6). A candidate that campaigned at
+ * exactly that tick could be ignored by all nodes whose tick comes later, and would wait for another timeout.
  */
 export function drawElectionTimeout(random: RandomState, electionTimeoutTicks: number): number {
   return electionTimeoutTicks + 1 + drawBelow(random, electionTimeoutTicks - 1);

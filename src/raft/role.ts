@@ -16,13 +16,13 @@ import { createProgress } from "./replication/progress.ts";
 import { noStall, type RaftState } from "./state.ts";
 import type { NodeId, Term } from "./types.ts";
 
-/** While campaigns are early: after 1 to that many ticks. */
+/** An early election timeout lasts from 1 to this many ticks. */
 const earlyTimeoutTicksMax = 3;
 
-/** A candidate whose vote is split waits for less: between so much of an election timeout and twice that. */
+/** After a split vote, a candidate waits between this fraction of an election timeout and twice that. */
 const splitVotePart = 0.3;
 
-/** Follows `leaderId`, or nobody yet. The only way into a term that another node has begun. */
+/** Becomes a follower of `leaderId`, or of no leader yet. The only way to enter a term that another node started. */
 export function becomeFollower(state: RaftState, term: Term, leaderId: NodeId | null): void {
   const wasLeader = state.role === "leader";
   enterTerm(state, term);
@@ -31,7 +31,7 @@ export function becomeFollower(state: RaftState, term: Term, leaderId: NodeId | 
   if (leaderId !== null) followLeader(state, leaderId);
 }
 
-/** The leader of the current term has made itself known. */
+/** Records the leader of the current term. */
 export function followLeader(state: RaftState, leaderId: NodeId): void {
   assert(state.role === "follower", "only a follower has another node as its leader");
   state.leaderId = leaderId;
@@ -40,7 +40,7 @@ export function followLeader(state: RaftState, leaderId: NodeId): void {
   askLeaderAgain(state);
 }
 
-/** Asks whether it could win, without a new term and without a vote (dissertation §9.6). */
+/** Starts a pre-vote, which changes neither term nor vote (dissertation §9.6). */
 export function becomePreCandidate(state: RaftState): void {
   assert(state.role !== "leader", "a leader does not campaign");
   state.role = "preCandidate";
@@ -49,7 +49,7 @@ export function becomePreCandidate(state: RaftState): void {
   state.randomizedTimeoutTicks = drawTimeout(state);
 }
 
-/** Begins a term and votes for itself (§5.2). The vote counts once it is durable. */
+/** Starts a term and votes for itself (§5.2). The vote counts once it is durable. */
 export function becomeCandidate(state: RaftState): void {
   assert(state.role !== "leader", "a leader does not campaign");
   enterTerm(state, state.currentTerm + 1);
@@ -58,13 +58,12 @@ export function becomeCandidate(state: RaftState): void {
 }
 
 /**
- * A voter has refused this candidate, although a majority had granted it the pre-vote. So votes are being split. Voters that
- * have not answered may never do so; the old leader may be one of them. So the campaign ends sooner than by its timeout. It
- * still waits for votes that are on their way, as long again as this answer took. Some random ticks are added, so that the
- * candidates do not all ask again at the same time.
+ * Shortens the campaign when a voter rejects a candidate that won the pre-vote, which indicates a split vote. The
+ * remaining voters may never respond; the old leader may be one of them. The candidate still waits for votes in flight,
+ * for as long again as this response took. Random ticks are added so that the candidates do not all retry at once.
  *
- * Each term without a new entry in this log adds to that time, until it is a whole timeout again. So terms do not run away
- * if votes are lost for another reason.
+ * Each term without a new entry in this log lengthens the wait, up to a full timeout. So terms do not grow rapidly if
+ * votes are lost for another reason.
  */
 export function expectSplitVote(state: RaftState): void {
   const { options, currentTerm, log, electionElapsedTicks } = state;
@@ -73,13 +72,13 @@ export function expectSplitVote(state: RaftState): void {
   state.randomizedTimeoutTicks = Math.min(state.randomizedTimeoutTicks, endTicks);
 }
 
-/** Ends a campaign without a leader; the next begins when the timeout that began with this one is over. */
+/** Ends a campaign without a leader. The next one starts when the current election timeout expires. */
 export function giveUp(state: RaftState): void {
-  assert(state.role === "preCandidate" || state.role === "candidate", "only a campaign can be given up");
+  assert(state.role === "preCandidate" || state.role === "candidate", "only a campaign can be abandoned");
   state.role = "follower";
 }
 
-/** Takes the lead of its term: every follower's log is unknown, and an entry of its own goes first (§8). */
+/** Becomes leader: every follower's log is unknown, and the first entry of the term is a noop (§8). */
 export function becomeLeader(state: RaftState): void {
   const { log, options } = state;
   assert(state.role === "candidate", "only a candidate is elected");
@@ -97,14 +96,14 @@ export function becomeLeader(state: RaftState): void {
     progress.matchIndex = log.persistedIndex;
     progress.recentActive = true;
   }
-  // Any of them may hold a change of members; none is added before all are applied.
+  // Any existing entry may be a membership change, so no new change is appended until all are applied.
   state.pendingConfigurationIndex = log.lastIndex;
   state.electedAt = log.lastTime;
   state.ticksSinceElected = 0;
   appendNoop(state);
   state.takenForwards.term = state.currentTerm;
   state.takenForwards.lastIds.clear();
-  // It came back to take its leave.
+  // A removed leader was re-elected only to finish leaving.
   if (!isVoter(state.configuration, state.id)) state.leavingIndex = log.lastIndex;
   takeOverReads(state);
 }
@@ -140,14 +139,14 @@ function drawTimeout(state: RaftState): number {
   return drawElectionTimeout(state.random, state.options.electionTimeoutTicks);
 }
 
-/** Owes a leader nothing any more: this follower grants votes again, and its election timeout runs on. */
+/** Clears a follower's leader, so that it grants votes again. Its election timeout keeps running. */
 export function forgetLeader(state: RaftState): void {
   if (state.role === "follower") state.leaderId = null;
 }
 
 /**
- * The leader is probably dead: forgets it, and lets the next few time-outs be short. A live leader is put
- * back by its next heartbeat, and pre-votes keep its followers loyal meanwhile.
+ * Clears the leader, which is probably dead, and shortens the next few election timeouts. If the leader is alive, its
+ * next heartbeat restores it, and until then its other followers reject the pre-votes.
  */
 export function expectNewLeader(state: RaftState): void {
   forgetLeader(state);

@@ -17,8 +17,8 @@ import { createOutbox, noStall, type RaftState, wireIdsOfSeries } from "./state.
 import type { Member } from "./types.ts";
 
 /**
- * A follower that knows of no leader. `options.seed` must differ from that of the node's earlier processes:
- * it also begins the numbers by which answers to those are told apart.
+ * Creates a follower without a leader. `options.seed` must differ from that of the node's earlier processes, because it
+ * also seeds the wire ids that distinguish responses to them.
  */
 export function createRaft(options: RaftOptions, boot: RaftBoot): RaftState {
   const { currentTerm, votedFor } = boot.hardState;
@@ -26,7 +26,7 @@ export function createRaft(options: RaftOptions, boot: RaftBoot): RaftState {
   const nextWireId = drawBelow(random, 2 ** 32) * wireIdsOfSeries + drawBelow(random, wireIdsOfSeries);
   const log = createLog(boot);
   assert(lastTermOf(log) <= currentTerm, "a term is durable before its entries are");
-  // Whoever has no members yet has the founder's entry first, which is committed by itself (see bootstrap).
+  // Without members, the first entry is the bootstrap entry, which is always committed (bootstrap.ts).
   const foundedOnly = boot.configuration.voters.length === 0 && log.startIndex === 0 && log.lastIndex > 0;
   if (foundedOnly) log.commitIndex = Math.max(log.commitIndex, 1);
   const change = boot.witness?.committedChange ?? null;
@@ -71,7 +71,7 @@ export function createRaft(options: RaftOptions, boot: RaftBoot): RaftState {
     stall: noStall(),
     throttle: null,
     lease: createLease(options, currentTerm),
-    // A directory that holds nothing knows nobody to ask.
+    // An empty directory has no peers to ask.
     inquiry: boot.witness === undefined || currentTerm === 0 ? null : firstInquiry(options.id, boot),
     ...createWitness(boot.witness),
     writes: {
@@ -96,20 +96,20 @@ type WitnessState = Pick<
   | "changeRecordId"
   | "committedChange"
   | "committedTerms"
-  | "floor"
-  | "hasWitnesses"
-  | "isWitnessChanged"
+  | "voteFloor"
+  | "supportsPeerRecords"
+  | "arePeerRecordsDirty"
   | "lastRecordId"
-  | "lateInquiry"
-  | "rival"
-  | "loneLeaderId"
+  | "lateRollbackCheck"
+  | "ignoredLeader"
+  | "onlyVoterLeaderId"
   | "start"
   | "startsBefore"
-  | "witnessed"
-  | "witnessTicks"
+  | "peerRecords"
+  | "peerRecordTicks"
 >;
 
-/** What was kept beside the log, or nothing. */
+/** The initial rollback state, from the saved peer records if there are any. */
 export function createWitness(boot: BootWitness | undefined): WitnessState {
   return {
     changeRecordId: 0,
@@ -130,15 +130,15 @@ export function createWitness(boot: BootWitness | undefined): WitnessState {
 }
 
 /**
- * Begins term 1 with a configuration entry, committed as soon as it is durable, since nobody else could
- * object. Only on a core that has never held anything. It campaigns when the entry is applied.
+ * Starts term 1 with a configuration entry, which is committed as soon as it is durable because there is no other
+ * member. The core must be empty. The node campaigns once the entry is applied.
  *
- * The entry is the first of every log of this cluster. So a node that has it, and has no members yet, knows after a restart
+ * This is the first entry of every log in the cluster. So after a restart, a node that has it but no members yet knows
  * that it is committed.
  */
 export function bootstrap(state: RaftState, member: Member): void {
   const { log } = state;
-  assert(log.lastIndex === 0 && state.currentTerm === 0, "only an empty node founds a cluster");
+  assert(log.lastIndex === 0 && state.currentTerm === 0, "only an empty node bootstraps a cluster");
   becomeFollower(state, 1, null);
   const change = { steps: [{ kind: "addVoter", nodeId: state.id, member }], transition: "auto" } as const;
   appendToLog(log, { kind: "configuration", term: 1, index: 1, time: 0, change });

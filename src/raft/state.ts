@@ -1,6 +1,6 @@
 /**
  * @module
- * All that a core knows: plain data, changed in place by `step` and `collect` and by nobody else.
+ * The state of a core: plain data that only `step` and `collect` modify, in place.
  */
 
 import type { ReadEntries, ReadGrant, Remember } from "./effect.ts";
@@ -34,11 +34,11 @@ export interface PendingWrite {
   readonly lastIndex: LogIndex;
   /** As of this write. */
   readonly currentTerm: Term;
-  /** The log up to here is durable with it; lowered when entries of it are overwritten meanwhile. */
+  /** The write makes the log durable up to here. Lowered if its entries are overwritten in the meantime. */
   coveredIndex: LogIndex;
 }
 
-/** A message that must not leave before that write is durable. */
+/** A message that must not be sent before that write is durable. */
 export interface HeldMessage {
   readonly writeId: WriteId;
   readonly message: Message;
@@ -49,14 +49,14 @@ export interface Writes {
   persistedWriteId: WriteId;
   /** The write that holds `currentTerm`. */
   termWriteId: WriteId;
-  /** As the last append had it, for the comparison that finds a change. */
+  /** The hard state of the last append, used to detect changes. */
   emittedHardState: HardState;
   durableTerm: Term;
   pending: PendingWrite[];
   held: HeldMessage[];
 }
 
-/** Handed to the state machine in one `apply`. */
+/** The entries passed to the state machine in one `apply`. */
 export interface ApplyingChunk {
   readonly lastIndex: LogIndex;
   readonly bytes: number;
@@ -65,20 +65,20 @@ export interface ApplyingChunk {
 export interface Applying {
   chunks: ApplyingChunk[];
   bytes: number;
-  /** Configuration entries that were handed on and take effect when they are applied. */
+  /** Emitted configuration entries, which take effect when they are applied. */
   changes: ConfigurationEntry[];
-  /** Entries from here on have been asked of the log; 0: none. */
+  /** The first index of the pending disk read; 0: none. */
   awaitedFrom: LogIndex;
-  /** What the log answered, contiguous to `emittedIndex`; goes out with the next collect. */
+  /** Entries read from disk that follow `emittedIndex`. The next collect emits them. */
   read: readonly Entry[];
 }
 
-/** A read asked at this node that no leader has answered yet. */
+/** A read requested on this node that no leader has granted yet. */
 export interface LocalRead {
   readonly readId: number;
-  /** Its name on the wire: never used by another process of this node, whose answers may still be on their way. */
+  /** Its id on the wire. Differs from the ids of this node's earlier processes, whose responses may still arrive. */
   readonly wireId: number;
-  /** Whether a lease of the leader will do. */
+  /** Whether the leader's lease is sufficient. */
   readonly byLease: boolean;
   waitedTicks: number;
 }
@@ -86,54 +86,54 @@ export interface LocalRead {
 /** A read that this node confirms as the leader. */
 export interface LeaderRead {
   readonly from: NodeId;
-  /** Of a remote read the asker's name for it, of one's own the wire id. */
+  /** The wire id that the requesting node assigned. */
   readonly wireId: number;
   /** Null until an entry of this term is committed (dissertation §6.4, step 1). */
   readIndex: LogIndex | null;
-  /** The round that confirms it; 0 until that has begun. */
+  /** The round that confirms it; 0 until that round has started. */
   round: number;
 }
 
 export interface Reads {
   local: LocalRead[];
   confirming: LeaderRead[];
-  /** The last round begun; rises for the life of the process. */
+  /** The last round started. Increases for the life of the process. */
   round: number;
-  /** What that was at the last tick as a leader. */
+  /** The value of `round` at the last tick as leader. */
   roundAtTick: number;
-  /** Reads granted here wait until the state machine has come so far. */
+  /** The highest index that a read granted on this node waits for. */
   grantedIndex: LogIndex;
   nextWireId: number;
 }
 
-/** A proposal handed on: its refusal names it by `wireId`. */
+/** A forwarded proposal. A rejection refers to it by `wireId`. */
 export interface ForwardedId {
   readonly wireId: number;
   readonly proposalId: number;
 }
 
-/** What came to this node as the leader of a term: each is taken once, however often it arrives. */
+/** Detects duplicates among the proposals forwarded to this node as leader. */
 export interface TakenForwards {
   /** The last term that this process led; 0: none. */
   term: Term;
-  /** The last id taken of each series of each sender, the oldest series first. */
+  /** The last id received in each series of each sender, oldest series first. */
   readonly lastIds: Map<string, number>;
 }
 
-/** Configuration entries of the log that was found at the start are looked for before a campaign. */
+/** The search for configuration entries in the log found at startup. It must finish before a campaign. */
 export interface BootScan {
   nextIndex: LogIndex;
-  /** The last entry to look at. */
+  /** The last entry to scan. */
   lastIndex: LogIndex;
-  /** Changes of members above `appliedIndex`, ascending. */
+  /** Membership changes above `appliedIndex`, ascending. */
   found: ConfigurationEntry[];
-  /** So many of them, from the first on, are known to be committed by what follows them. */
+  /** How many of them, from the first, are proved committed by later entries. */
   committed: number;
-  /** Entries from here on have been asked of the log; 0: none. */
+  /** The first index of the pending disk read; 0: none. */
   awaitedFrom: LogIndex;
 }
 
-/** How far this log equals that of the term's leader, and how much of that the leader was told. */
+/** How far this log matches the current leader's, and how much of that was reported to the leader. */
 export interface Acknowledged {
   matchIndex: LogIndex;
   toldIndex: LogIndex;
@@ -143,9 +143,9 @@ export interface Acknowledged {
   isBypassed: boolean;
 }
 
-/** A leader's appends, by which it tells whether the next are near. */
+/** A leader's recent append rate, which predicts whether more entries will follow soon. */
 export interface AppendPace {
-  /** Turns of this tick that brought entries. */
+  /** The number of appends with entries in this tick. */
   turns: number;
   turnsOfLastTick: number;
 }
@@ -175,13 +175,13 @@ export interface CommitLimit {
   chargedPosition: number;
 }
 
-/** How long a leader's own disk or state machine has stood still. */
+/** Tracks how long a leader's disk or state machine has been stalled. */
 export interface Stall {
   persistedIndex: LogIndex;
   appliedIndex: LogIndex;
-  /** The furthest follower's match when the present standstill began. */
+  /** The highest follower `matchIndex` when the current stall started. */
   followerMatchIndex: LogIndex;
-  /** The state machine has said since the last tick that it works. */
+  /** The state machine has reported activity since the last tick. */
   isApplying: boolean;
   stalledTicks: number;
   transferTried: boolean;
@@ -195,19 +195,21 @@ interface LeaseRound {
 export interface Lease {
   /** As of the last `clock`; null before the first. */
   nowMs: number | null;
-  /** This node elects nobody before; infinite until a clock says when that is. */
+  /** This node withholds its vote until then. Infinite until the first `clock` input sets it. */
   boundUntilMs: number;
   /** A leader's rounds of heartbeats that may still carry a lease, ascending. */
   rounds: LeaseRound[];
-  /** A voter was told to campaign in this term, and the others will not refuse it: no lease until the next. */
+  /**
+   * A voter was told to campaign in this term, and vote holds do not stop it. There is no lease until the next term.
+   */
   isGivenAway: boolean;
 }
 
-/** Gathered by steps, given by the next collect. */
+/** Effects that steps accumulate and the next collect returns. */
 export interface Outbox {
-  /** Leave as soon as `currentTerm` is durable. */
+  /** Sent as soon as `currentTerm` is durable. */
   readonly messages: Message[];
-  /** Leave when everything before them is durable. */
+  /** Sent once all earlier writes are durable. */
   readonly afterWrite: Message[];
   readonly readEntries: ReadEntries[];
   readonly sendSnapshots: { readonly to: NodeId; readonly message: Message }[];
@@ -230,44 +232,44 @@ export interface RaftState {
   votedFor: NodeId | null;
   role: Role;
   leaderId: NodeId | null;
-  /** As applied here: changes count from the moment their entry is applied. */
+  /** The applied configuration. A change takes effect when its entry is applied. */
   configuration: Configuration;
   configurationChanged: boolean;
-  /** Whether a configuration that was applied in this process held this node. */
+  /** Whether any configuration applied by this process included this node. */
   wasMember: boolean;
-  /** Who said that this node was removed had applied so much, and no leader has been heard since; 0: nobody has. */
+  /** The `appliedIndex` in the last removal notice. 0: no notice, or a leader was heard since. */
   removalNoticeIndex: LogIndex;
   readonly log: RaftLog;
-  /** The newest durable one. */
+  /** The newest durable snapshot. */
   snapshot: SnapshotMetadata;
-  /** Of this node's disk. */
+  /** The free space on this node's disk. */
   room: Room;
-  /** For want of room entries of this term's leader were not taken; 0: none were since `room` changed. */
+  /** The term in which entries were declined for lack of space; 0: none since `freeSpace` changed. */
   declinedTerm: Term;
-  /** A follower's, of this term. */
+  /** What this follower has acknowledged in the current term. */
   acknowledged: Acknowledged;
-  /** A leader's snapshot on its way into log and state: neither is touched meanwhile. */
+  /** The leader's snapshot that is being installed. Log and state must not change meanwhile. */
   installing: SnapshotMetadata | null;
 
-  /** Since the leader was heard, or the campaign began; on a leader since the quorum was checked. */
+  /** Ticks since the leader was heard or the campaign started; on a leader, since the last quorum check. */
   electionElapsedTicks: number;
-  /** In (electionTimeoutTicks, 2 × electionTimeoutTicks), less while campaigns are early. */
+  /** In (electionTimeoutTicks, 2 × electionTimeoutTicks), or less for an early timeout. */
   randomizedTimeoutTicks: number;
   heartbeatElapsedTicks: number;
-  /** The leader's connection was reset: so many time-outs more are short. */
+  /** How many more election timeouts are shortened because the leader's connection was reset. */
   earlyTimeoutsLeft: number;
-  /** Of this campaign, by voter. */
+  /** The votes of the current campaign, by voter. */
   votes: Map<NodeId, boolean>;
   bootScan: BootScan | null;
 
-  /** The leader's, one a member and sorted by id, its own among them; empty on all others. */
+  /** On a leader, one per member including itself, sorted by id. Empty on other nodes. */
   progress: Progress[];
   transferee: NodeId | null;
-  /** No change of members is appended before this index is applied. */
+  /** No membership change is appended before this index is applied. */
   pendingConfigurationIndex: LogIndex;
-  /** Not 0 on a leader that is no voter any more: it steps down when this index is committed. */
+  /** On a leader that is no longer a voter: it steps down when this index is committed. Otherwise 0. */
   leavingIndex: LogIndex;
-  /** The last noop of this log that is not the first entry of its term: a leader took its leave with it. 0: none. */
+  /** The index of the last noop that a removed leader appended before leaving (`isLeaveNoop`); 0: none. */
   farewellIndex: LogIndex;
   /** Bytes of entries that this leader has appended and not applied. */
   uncommittedBytes: number;
@@ -281,32 +283,32 @@ export interface RaftState {
   /** Null without leases. */
   readonly lease: Lease | null;
 
-  /** What this node asks the others since it started, before it votes and acknowledges; null: enough is known. */
+  /** The running rollback check, during which this node neither votes nor acknowledges; null: none. */
   inquiry: Inquiry | null;
-  /** The same question after a quorum has answered: the others are asked until this node knows a leader. */
+  /** The check after a quorum has responded: the other voters are still asked until a leader is known. */
   lateInquiry: Inquiry | null;
-  /** The last change of members that is known to be committed, and the memory after which that is not forgotten; 0: it is. */
+  /** The last membership change known to be committed, and the id of the write that saves it (0: saved). */
   committedChange: EntryId | null;
   changeRecordId: number;
   /** The newest terms in which entries were committed, ascending (`history.ts`). */
   committedTerms: readonly CommittedTerm[];
-  /** A leader that is ignored in that term, since its history contradicts this node's and it has no quorum; null: none. */
+  /** A leader that is ignored in that term: its history contradicts this node's and it has no quorum. */
   rival: { readonly nodeId: NodeId; readonly term: Term } | null;
-  /** The leader whose last history said that it is the only voter; null: none. */
+  /** The leader whose last history reported it as the only voter; null: none. */
   loneLeaderId: NodeId | null;
-  /** Votes go only to logs that reach so far: the end of the longest one, when this disk was found to be set back. */
+  /** After a rollback: the end of the longest log. Only candidates at least that up to date get a vote. */
   floor: EntryId | null;
-  /** This process, and those before it on the same directory. */
+  /** The start of this process, and the earlier starts on the same directory. */
   start: Start;
   startsBefore: readonly Start[];
-  /** What is remembered of the other members' disks, by id. */
+  /** The records of the other members' disks, by id. */
   readonly witnessed: Map<NodeId, Witnessed>;
-  /** Since what is remembered was last written. */
+  /** Whether the peer records have changed since they were last saved. */
   isWitnessChanged: boolean;
   lastRecordId: number;
-  /** Since leaders last told how far the members are. */
+  /** Ticks since the last periodic notice and save of the peer records. */
   witnessTicks: number;
-  /** The members read what witnesses say (level 2), though that may not be applied here yet. */
+  /** The members are known to support cluster version 2, even if that is not applied here yet. */
   hasWitnesses: boolean;
 
   readonly writes: Writes;
@@ -317,7 +319,7 @@ export interface RaftState {
   readonly outbox: Outbox;
 }
 
-/** Wire ids come in series of so many: two processes of a node count in different ones, whatever each has used. */
+/** The size of a series of wire ids. Each process of a node counts in a different series. */
 export const wireIdsOfSeries: number = 2 ** 20;
 
 export function createOutbox(): Outbox {

@@ -1,6 +1,6 @@
 /**
  * @module
- * What an observer may see of a core.
+ * Read-only views of a core, for reporting.
  */
 
 import type { Status } from "./effect.ts";
@@ -12,7 +12,7 @@ import type { LogIndex, NodeId } from "./types.ts";
 export interface ProgressView {
   readonly id: NodeId;
   readonly matchIndex: LogIndex;
-  /** Heard since the leader last checked its quorum, at most an election timeout ago. */
+  /** The member has responded since the leader's last quorum check, at most an election timeout ago. */
   readonly recentActive: boolean;
   readonly kind: ProgressKind;
 }
@@ -29,7 +29,7 @@ export function statusOf(state: RaftState): Status {
   };
 }
 
-/** A leader's view of all members, itself among them, sorted by id; empty on every other node. */
+/** A leader's view of all members, including itself, sorted by id. Empty on other nodes. */
 export function progressOf(state: RaftState): ProgressView[] {
   return state.progress.map(({ id, matchIndex, recentActive, kind }) => ({ id, matchIndex, recentActive, kind }));
 }

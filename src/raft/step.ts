@@ -1,6 +1,6 @@
 /**
  * @module
- * The core as a function of state and input. Outputs are gathered in the state until `collect`.
+ * The core as a function of state and input. Outputs accumulate in the state until `collect`.
  */
 
 import { onApplied } from "./apply.ts";
@@ -53,7 +53,7 @@ import { settleTerm } from "./term.ts";
 import { campaignIfAlone, onPeerDisconnected, onTick } from "./tick.ts";
 import type { NodeId } from "./types.ts";
 
-/** Takes one input in. Same state and same input, same state after; throws only when an invariant is broken. */
+/** Processes one input, deterministically. Throws only when an invariant is broken. */
 export function step(state: RaftState, input: Input): void {
   switch (input.kind) {
     case "tick":
@@ -113,10 +113,10 @@ function receive(state: RaftState, message: Message, { incarnation }: Server): v
   if (message.to !== state.id) return;
   if (message.kind === "removalNotice") return onRemovalNotice(state, message);
   answerRemoved(state, message);
-  // Whether or not the message is heeded: what is committed stays so in every term.
+  // Even if the message is ignored below: a committed entry stays committed in every term.
   if (isOfCampaign(message)) learnCommitted(state, message);
   if (isOfWitness(message)) return onWitnessMessage(state, message, incarnation);
-  // Until it is known what this disk once held, nothing is promised and nothing acknowledged.
+  // The node neither votes nor acknowledges until the rollback check is complete.
   if (state.inquiry !== null) return;
   if (isOfRival(state, message)) return;
   if (isContradicted(state, message)) {
@@ -165,7 +165,7 @@ function receive(state: RaftState, message: Message, { incarnation }: Server): v
   }
 }
 
-/** A node's own disk is one vote, for a candidate as for an entry, and only with what is durable. */
+/** A node counts itself, in an election or a commit, only for what is durable on its disk. */
 function onPersisted(state: RaftState, input: Extract<Input, { kind: "persisted" }>): void {
   notePersisted(state, input);
   dropFloor(state);
@@ -175,7 +175,7 @@ function onPersisted(state: RaftState, input: Extract<Input, { kind: "persisted"
   if (own !== undefined && advanceMatch(own, state.log.persistedIndex)) advanceCommit(state);
 }
 
-/** Appends on their way may be lost: the next goes alone, from what is known to be there. */
+/** Appends in flight may be lost, so the leader probes again from `matchIndex`. */
 function onPeerUnreachable(state: RaftState, peer: NodeId): void {
   hastenHeartbeat(state);
   const progress = progressOfMember(state, peer);

@@ -1,7 +1,7 @@
 /**
  * @module
- * Terms, settled in one place (§5.1): when this gives true, the message is of the current term, or is a
- * pre-vote, which no term holds.
+ * Compares terms in one place (§5.1). A message that passes has the current term, or is a pre-vote message, which
+ * belongs to no term.
  */
 
 import { noteRefusal } from "./election/vote.ts";
@@ -15,7 +15,7 @@ import { becomeFollower } from "./role.ts";
 import type { RaftState } from "./state.ts";
 import type { Term } from "./types.ts";
 
-/** False when the message is to be ignored, or has been answered as one of an old term. */
+/** Returns false if the message must be ignored, or has an old term and has been handled here. */
 export function settleTerm(state: RaftState, message: Message): boolean {
   if (isDisregarded(state, message)) return false;
   if (message.term > state.currentTerm) return settleHigherTerm(state, message);
@@ -26,7 +26,9 @@ export function settleTerm(state: RaftState, message: Message): boolean {
   return true;
 }
 
-/** A request for a vote that gets no answer, and whose term is not taken. Whom the leader has told to campaign is heard. */
+/**
+ * Whether a vote request gets no response and leaves the term unchanged. A leadership transfer is never disregarded.
+ */
 function isDisregarded(state: RaftState, message: Message): boolean {
   if (message.kind !== "preVoteRequest" && message.kind !== "requestVoteRequest") return false;
   if (message.kind === "requestVoteRequest" && message.leadershipTransfer) return false;
@@ -36,7 +38,7 @@ function isDisregarded(state: RaftState, message: Message): boolean {
 }
 
 function whyDisregarded(state: RaftState, term: Term): string | null {
-  // A node that has given its word elects nobody, in whatever term.
+  // During a vote hold, a node votes for no candidate, whatever the term.
   if (term >= state.currentTerm && isVoteBound(state)) return "it holds its vote for a leader's lease";
   return term > state.currentTerm && isLoyal(state) ? `it believes that ${state.leaderId} leads` : null;
 }
@@ -44,11 +46,11 @@ function whyDisregarded(state: RaftState, term: Term): string | null {
 function settleHigherTerm(state: RaftState, message: Message): boolean {
   const { kind } = message;
   if (kind === "preVoteRequest") return true;
-  // A grant is of the term that this node would begin; a refusal tells of one that has begun.
+  // A grant carries the term that this node would start. A rejection carries a term that has really started.
   if (kind === "preVoteResponse" && message.voteGranted) return true;
   if (state.role !== "follower") {
-    const did = state.role === "leader" ? "leads" : "campaigns";
-    note(state, `${did} no more: ${message.from} speaks of term ${message.term}`);
+    const did = state.role === "leader" ? "steps down" : "stops campaigning";
+    note(state, `${did}: ${message.from} is in term ${message.term}`);
   }
   becomeFollower(state, message.term, isOfLeader(message) ? message.from : null);
   return true;
@@ -67,14 +69,14 @@ function answerLowerTerm(state: RaftState, message: Message): void {
   const { id, currentTerm: term, options, log } = state;
   const refusal = { from: id, to: message.from, term, voteGranted: false, committed: committedEntryId(log) } as const;
   if (message.kind === "appendEntriesRequest" || message.kind === "heartbeatRequest") {
-    // The answer makes the leader step down (etcd-io/raft, Step). Without it, a node that campaigned while it was cut
-    // off would ignore that leader for ever.
+    // The response makes the leader step down (etcd-io/raft, Step). Without it, a node that campaigned while it was
+    // partitioned would ignore that leader forever.
     if (options.preVote || options.checkQuorum) {
       sendAfterWrite(state, { kind: "appendEntriesMatched", from: id, to: message.from, term, matchIndex: 0 });
     }
   } else if (message.kind === "preVoteRequest") {
     noteRefusal(state, message, `it is in term ${term}`);
-    // Else pre-candidates behind the term of all others would ask for ever.
+    // Without a response, a pre-candidate whose term is behind all others would retry forever.
     sendAfterWrite(state, { kind: "preVoteResponse", ...refusal });
   } else if (message.kind === "requestVoteRequest") {
     noteRefusal(state, message, `it is in term ${term}`);

@@ -1,6 +1,6 @@
 /**
  * @module
- * The passing of time: election timeouts, heartbeats, and whether the quorum still answers (§5.2, dissertation §6.2).
+ * Ticks: election timeouts, heartbeats and the quorum check (§5.2, dissertation §6.2).
  */
 
 import { campaign, whyNotCampaign } from "./election/election.ts";
@@ -30,18 +30,18 @@ export function onTick(state: RaftState): void {
   tickInquiry(state);
 }
 
-/** If it was the leader's connection, the leader is probably dead, and waiting longer than that helps nobody. */
+/** If the leader's connection was reset, the leader is probably dead, so its followers campaign early. */
 export function onPeerDisconnected(state: RaftState, peer: NodeId): void {
   hastenHeartbeat(state);
   forgetSpares(state);
   const progress = progressOfMember(state, peer);
   if (progress !== undefined) progress.isDisconnected = true;
-  // Its followers are bound by their word: who would ask them early is not answered.
+  // With leases, the other followers hold their votes and would ignore an early campaign.
   if (state.role !== "follower" || peer !== state.leaderId || state.lease !== null) return;
   if (state.configuration.voters.includes(state.id)) expectNewLeader(state);
 }
 
-/** The only voter has nobody to wait for. */
+/** The only voter does not wait for an election timeout. */
 export function campaignIfAlone(state: RaftState): void {
   if (state.role !== "follower" || state.leaderId !== null) return;
   continueInquiry(state);
@@ -52,13 +52,13 @@ function tickFollower(state: RaftState): void {
   state.electionElapsedTicks += 1;
   campaignIfAlone(state);
   if (state.electionElapsedTicks < state.randomizedTimeoutTicks) return;
-  const why = whyNotCampaign(state) ?? (isVoteBound(state) ? "a leader's lease may still rest on its word" : null);
-  // On a node that must not campaign the count goes on, lest it stay loyal to a leader that is long silent.
+  const why = whyNotCampaign(state) ?? (isVoteBound(state) ? "it holds its vote for a leader's lease" : null);
+  // A node that must not campaign keeps counting, so that it stops treating a silent leader as live.
   if (why === null) {
     state.electionElapsedTicks = 0;
     campaign(state);
   } else if (state.electionElapsedTicks === state.randomizedTimeoutTicks) {
-    note(state, `hears no leader, and does not campaign: ${why}`);
+    note(state, `has no leader, and does not campaign: ${why}`);
   }
 }
 
@@ -74,14 +74,14 @@ function tickLeader(state: RaftState): void {
   if (options.checkQuorum === "eachTick" || isTimeout) {
     const mayStay = options.checkQuorum === false || isQuorumActive(state);
     if (!mayStay) {
-      note(state, `leads no more: no quorum was heard for ${options.electionTimeoutTicks} ticks`);
+      note(state, `steps down: no quorum has responded for ${options.electionTimeoutTicks} ticks`);
       return becomeFollower(state, state.currentTerm, null);
     }
     forgetSilent(state);
   }
   if (isTimeout) {
     state.electionElapsedTicks = 0;
-    // The target of a transfer has had its time (dissertation §3.10).
+    // A leadership transfer times out (dissertation §3.10).
     state.transferee = null;
   }
   if (tickThrottle(state)) advanceCommit(state);
@@ -95,7 +95,7 @@ function tickLeader(state: RaftState): void {
   broadcastHeartbeat(state);
 }
 
-/** Has a quorum been heard since the last check, or, when it is checked each tick, within an election timeout? */
+/** Whether a quorum has responded since the last check or, with `eachTick`, within an election timeout. */
 function isQuorumActive({ progress, configuration, options }: RaftState): boolean {
   const isEachTick = options.checkQuorum === "eachTick";
   const heard = new Map<NodeId, boolean>();
@@ -105,7 +105,7 @@ function isQuorumActive({ progress, configuration, options }: RaftState): boolea
   return quorumVote(configuration, heard) === "won";
 }
 
-/** What was heard counts until the next check, or for an election timeout. */
+/** A response counts until the next check or, with `eachTick`, for an election timeout. */
 function forgetSilent({ id, progress, options }: RaftState): void {
   const quietTicksMax = options.checkQuorum === "eachTick" ? options.electionTimeoutTicks : 0;
   for (const member of progress) {

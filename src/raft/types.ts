@@ -1,9 +1,9 @@
 /**
  * @module
- * The words of Raft: terms, indices, entries (§5.1, §5.3, Figure 2).
+ * The basic types of Raft: terms, indices, entries (§5.1, §5.3, Figure 2).
  *
- * Numbers are plain: arithmetic on branded ones needs a cast a line. Where two of one kind meet in an
- * argument list, they travel in an object with names (`EntryId`) instead.
+ * Numbers are not branded, because arithmetic would need a cast on every line. Two numbers that could be confused in an
+ * argument list are passed in an object with named fields (`EntryId`).
  */
 
 /** Names a node for its whole life. Compared as a string, bytewise. */
@@ -15,7 +15,7 @@ export type Term = number;
 /** A position in the log, from 1. Index 0 is before the log. */
 export type LogIndex = number;
 
-/** Milliseconds of cluster time: stamped by leaders, never back, never faster than ticks. */
+/** Milliseconds of cluster time, stamped by leaders. Never decreases, and never runs faster than ticks. */
 export type ClusterTime = number;
 
 /** Numbers the appends of one node's process, from 1, without gaps. 0 is before the first. */
@@ -28,7 +28,7 @@ export interface EntryId {
 }
 
 interface EntryHeader extends EntryId {
-  /** When the leader that made it appended it. */
+  /** The cluster time at which its leader appended it. */
   readonly time: ClusterTime;
 }
 
@@ -50,25 +50,25 @@ export interface ConfigurationEntry extends EntryHeader {
 
 export type Entry = CommandEntry | NoopEntry | ConfigurationEntry;
 
-/** What a member is called by others. The core carries it and reads only `standing`. */
+/** A member's addresses and identity. The core stores it, and reads only `incarnation` and `standing`. */
 export interface Member {
   /** `host:port` of its HTTP listener, as others reach it. */
   readonly httpAddr: string;
   /** `host:port` of its peer listener, as others reach it. */
   readonly raftAddr: string;
-  /** Names its data directory: a wiped disk has another one. Empty when not known yet. */
+  /** The id of its data directory; a wiped disk gets a new one. Empty if not known yet. */
   readonly incarnation: string;
   /**
-   * What it is to become: a learner meant as `voter` is promoted once it has caught up. Members are stored and sent as maps, so
-   * the name of this field is part of those formats.
+   * The intended role: a learner with `voter` is promoted once it has caught up. Members are stored and sent as maps,
+   * so the name of this field is part of those formats.
    */
   readonly standing: "voter" | "learner";
 }
 
 /**
- * Who counts (§6, dissertation §4.3). `votersOutgoing` is not empty only in a joint configuration.
+ * The members of the cluster (§6, dissertation §4.3). `votersOutgoing` is empty except in a joint configuration.
  *
- * Lists are sorted and without repetition; `members` has exactly the ids that the lists name.
+ * Lists are sorted and have no duplicates. `members` has exactly the ids in the lists.
  */
 export interface Configuration {
   readonly voters: readonly NodeId[];
@@ -76,10 +76,12 @@ export interface Configuration {
   readonly learners: readonly NodeId[];
   /** Voters of the outgoing half that become learners when the joint configuration is left. */
   readonly learnersNext: readonly NodeId[];
-  /** Whether the leader proposes to leave the joint configuration by itself. */
+  /** Whether the leader leaves the joint configuration automatically. */
   readonly autoLeave: boolean;
   readonly members: Readonly<Record<NodeId, Member>>;
-  /** What all members can read (`level.ts`); left out at the first level, which had no such field. */
+  /**
+   * The cluster version (`cluster-version.ts`); omitted at version 1. The field's name is part of the stored format.
+   */
   readonly level?: number;
   /** Removed ids whose certificates grant nothing, oldest first (`members/configuration.ts`). Omitted when empty. */
   readonly revoked?: readonly NodeId[];
@@ -93,23 +95,23 @@ export type ConfigurationStep =
   | { readonly kind: "update"; readonly nodeId: NodeId; readonly member: Member };
 
 /**
- * A change of members. One step with `auto` is a simple change; more, or `jointImplicit` (left by itself)
- * and `jointExplicit` (left by a change without steps), go through a joint configuration.
+ * A membership change. One step with `auto` is a simple change. Several steps, `jointImplicit` (left automatically) and
+ * `jointExplicit` (left by a change without steps) use a joint configuration.
  */
 export interface ConfigurationChange {
   readonly steps: readonly ConfigurationStep[];
   readonly transition: "auto" | "jointImplicit" | "jointExplicit";
-  /** Raises the cluster to this level, and changes no members. */
+  /** Raises the cluster version, and changes no members. The field's name is part of the stored format. */
   readonly level?: number;
 }
 
-/** What must be on disk before a message of this term or vote leaves (Figure 2, persistent state). */
+/** The state that must be durable before a message with this term or vote is sent (Figure 2, persistent state). */
 export interface HardState {
   readonly currentTerm: Term;
   readonly votedFor: NodeId | null;
 }
 
-/** Stands for all entries up to and with `lastIncludedIndex` (§7). */
+/** Describes a snapshot that replaces all entries up to and including `lastIncludedIndex` (§7). */
 export interface SnapshotMetadata {
   readonly lastIncludedIndex: LogIndex;
   readonly lastIncludedTerm: Term;
@@ -118,7 +120,7 @@ export interface SnapshotMetadata {
   readonly configuration: Configuration;
 }
 
-/** From `firstIndex` on, up to the next run, entries are of `term`. */
+/** The entries from `firstIndex` up to the next run have this `term`. */
 export interface TermRun {
   readonly term: Term;
   readonly firstIndex: LogIndex;
@@ -136,8 +138,9 @@ export const emptyConfiguration: Configuration = {
 };
 
 /**
- * `ample`: for everything. `scarce`: only for what frees space, so the log is cut right behind each snapshot.
- * `none`: a follower takes no more entries. It goes on voting and hearing its leader, and catches up once there is room.
+ * `ample`: enough for everything. `scarce`: only enough for writes that free space, so the log is compacted right up to
+ * each snapshot. `none`: a follower accepts no more entries. It still votes and follows its leader, and catches up once
+ * there is space.
  */
 export type Room = "ample" | "scarce" | "none";
 

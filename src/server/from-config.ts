@@ -1,6 +1,6 @@
 /**
  * @module
- * The bounds and options of the actor's parts, as the node's configuration has them.
+ * Derives the limits and options of the actor's components from the node's configuration.
  */
 
 import { ingressDefaults } from "../actors/ingress/limits.ts";
@@ -39,12 +39,12 @@ export function httpOptionsOf(config: IngressConfig): HttpOptions {
   };
 }
 
-/** Room for more than one of the largest, lest somebody who sends slowly shuts them out. */
+/** Capacity for more than one body of the maximum size, so that one slow sender cannot block such bodies. */
 function bodiesBytesMin({ bodyBytesMax }: IngressConfig): number {
   return 2 * bodyBytesMax;
 }
 
-/** PEM; empty without TLS. */
+/** The CA certificates as PEM; empty without TLS. */
 export function authoritiesOf(tls: PortTls): string {
   return tls.mode === "off" ? "" : (tls.credentials.ca ?? "");
 }

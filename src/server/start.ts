@@ -1,6 +1,6 @@
 /**
  * @module
- * The ingress actor on its thread: the listener, the edges and the clock around the step function.
+ * Runs the ingress actor on its thread: the listener, channels and clock around the step function.
  */
 
 import { Socket } from "node:net";
@@ -50,7 +50,7 @@ const livenessLimits: HangLimits = { blockedSeconds: 10, waitingSeconds: 30 };
 /** Opens the state of one generation for reading on this thread. */
 export type OpenStateView = (path: string, board: Board) => Promise<StateView>;
 
-/** The actor as nodes run it: it reads the state's LevelDB through a handle of its own. */
+/** The production actor, which reads the state's LevelDB through its own handle. */
 export const startIngress: StartActor<IngressConfig> = startIngressWith((path, board) =>
   LevelStateView.open(path, board),
 );
@@ -76,15 +76,15 @@ class IngressThread implements RunningActor, Backend {
   readonly #raft: Edge<RaftToIngress, IngressToRaft>;
   readonly #store: Edge<StoreToIngress, IngressToStore>;
   readonly #tls: Record<TlsPort, PortTls>;
-  /** Of the first load on. */
+  /** Created on the first load. */
   #program: ProgramLoads | undefined;
-  /** Of the first scrape on: a node starts sooner without the library. */
+  /** Created on the first scrape: a node starts faster without loading the library. */
   #metrics: Promise<Registry> | undefined;
   readonly #upBeforeMs: number;
   #advertised: AdvertisedAddresses;
   readonly #nodes: NodeCallers;
   #view: StateView | undefined;
-  /** As the board shows it. */
+  /** The value last published in the shared counters. */
   #awaitsState = false;
   /** Views are opened and closed one after the other. */
   #views: Promise<void> = Promise.resolve();
@@ -109,7 +109,8 @@ class IngressThread implements RunningActor, Backend {
     this.#raft = context.edge<RaftToIngress, IngressToRaft>("raft");
     this.#store = context.edge<StoreToIngress, IngressToStore>("store");
     this.#raft.onMessages((messages) => {
-      // Among many readers it gathers, so that the question for the next ones leaves before the answers are written.
+      // With many readers, batch the input, so that the next read-index request is sent before the responses are
+      // written.
       this.#pump.push({ kind: "raft", messages }, this.#ingress.pending > 1 ? "gathered" : "prompt");
     });
     this.#store.onMessages((messages) => this.#pump.push({ kind: "store", messages }, "prompt"));
@@ -126,7 +127,7 @@ class IngressThread implements RunningActor, Backend {
     }
   }
 
-  /** Refuses what is new, lets what is pending finish for a while, settles the rest, closes. */
+  /** Rejects new requests, gives pending ones a grace period, fails the rest, and closes. */
   async stop(): Promise<void> {
     const deadlineMs = performance.now() + ingressDefaults.stopGraceMs;
     this.#pump.push({ kind: "stop", deadlineMs });
@@ -175,7 +176,7 @@ class IngressThread implements RunningActor, Backend {
       this.#store.send(effects.toStore);
       for (const { ticket, outcome, milestones } of effects.answers) ticket.onOutcome(outcome, milestones);
       this.#service.wake();
-      // Some answers have begun a watch, and no other turn may follow.
+      // A response may have started a watch, and this may be the last step for a while.
       this.#showAwaiting(appliedIndex);
       if (isHeldBack && this.#seenIndex() > appliedIndex) this.#pump.push({ kind: "stateMoved" });
       this.#timers.set();
@@ -186,7 +187,8 @@ class IngressThread implements RunningActor, Backend {
   }
 
   /**
-   * What is applied, as far as the settings are known here: what waits for the state is judged by the tokens as of then.
+   * The applied index, capped at the metadata that has arrived here: a request that waits for an index is authorized by
+   * the tokens as of that index.
    */
   #seenIndex(): number {
     const { board } = this.#context;
@@ -198,9 +200,8 @@ class IngressThread implements RunningActor, Backend {
   }
 
   /**
-   * Asks the store for word of every batch while something waits for the state or watches it, and of none otherwise. What was
-   * applied after `seenIndex` was read and before the store could see the wish is looked for here, so that no batch goes
-   * unnoticed.
+   * Asks the store to report every batch, but only while a request waits for the state or watches it. Then checks for
+   * batches applied between reading `seenIndex` and the store seeing the flag, so that none is missed.
    */
   #showAwaiting(seenIndex: number): void {
     const awaitsState = this.#ingress.awaitsState || this.#service.watches.isWatched;

@@ -1,6 +1,7 @@
 /**
  * @module
- * Turns that are due although nothing happens. While nothing waits in the actor there are none: an idle thread is not woken.
+ * Schedules the steps that are due without any input. While no request waits there are none, so an idle thread is not
+ * woken.
  */
 
 import { ingressDefaults } from "../actors/ingress/limits.ts";
@@ -12,7 +13,7 @@ export class Timers {
   readonly #pump: Pick<Pump<IngressInput>, "push">;
   #ticker: NodeJS.Timeout | undefined;
   #waker: NodeJS.Timeout | undefined;
-  /** What `#waker` is set to; 0 for nothing. */
+  /** When `#waker` fires; 0 if it is not set. */
   #wakeAtMs = 0;
 
   constructor(ingress: Pick<Ingress, "isWaiting" | "wakeAtMs">, pump: Pick<Pump<IngressInput>, "push">) {
@@ -20,7 +21,7 @@ export class Timers {
     this.#pump = pump;
   }
 
-  /** To be called after each turn. */
+  /** Must be called after each step. */
   set(): void {
     const { isWaiting, wakeAtMs } = this.#ingress;
     if (wakeAtMs !== this.#wakeAtMs) this.#wakeAt(wakeAtMs);

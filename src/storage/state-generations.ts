@@ -30,7 +30,7 @@ import { verifyAndRedo, verifyState } from "./state/verify/verify.ts";
 
 const tablePattern = /\.(ldb|sst)$/;
 
-/** Main's handle on a LevelDB directory: opened before this thread's, closed after it. */
+/** The main thread's handle on a LevelDB directory. It is opened before this thread's handle, and closed after it. */
 export interface StateKeeper {
   keep(realPath: string): Promise<void>;
   release(realPath: string): Promise<void>;
@@ -45,7 +45,7 @@ export interface OpenedGeneration {
 }
 
 export interface OpenedState extends OpenedGeneration {
-  /** What was found damaged and left behind, a line each; empty when all was well. */
+  /** One line for each damaged part that was found and skipped; empty if there was none. */
   readonly warnings: readonly string[];
 }
 
@@ -70,9 +70,10 @@ export class StateGenerations {
   }
 
   /**
-   * The valid generation if it is a true prefix, whatever snapshots lie there. What they hold beyond it is in the log, or
-   * raft asks for the snapshot that the log starts after. Otherwise a new generation, from the newest snapshot that
-   * verifies and lists this directory, or empty. The log then replays what is missing.
+   * Opens the valid generation if it is a consistent prefix of the log, regardless of any snapshots. What a snapshot
+   * holds beyond it is in the log, or raft installs the snapshot that the log starts after. Otherwise builds a new
+   * generation: from the newest snapshot that verifies and lists this directory, or empty. The log then replays the
+   * rest.
    *
    * Throws a StartError, and changes nothing, if the state names another cluster.
    */
@@ -98,7 +99,7 @@ export class StateGenerations {
     return { ...rebuilt, warnings };
   }
 
-  /** The next generation, made from that snapshot file and already the valid one. The old one stays open and readable. */
+  /** Builds the next generation from that snapshot, and makes it the valid one. The old one stays open and readable. */
   async buildFrom(id: EntryId): Promise<OpenedGeneration> {
     return this.#build(async (storage) => {
       await restoreSnapshot(this.#snapshots.pathOf(id), (rows) => storage.writeSynced(rows), this.#jobs);
@@ -147,11 +148,11 @@ export class StateGenerations {
     return null;
   }
 
-  /** Before LevelDB opens it: a table may be merged into others then, with its damage. */
+  /** Checks the tables before LevelDB opens them, because it may then merge a damaged table into others. */
   async #damageOf(path: string): Promise<string | null> {
     const names = await readdir(path);
     const tables = names.filter((name) => tablePattern.test(name));
-    // LevelDB would begin a new database there, delete the tables, and keep what its journal has.
+    // LevelDB would create a new database there, delete the tables, and keep only its journal.
     if (tables.length > 0 && !names.includes("CURRENT")) return "it has tables, and LevelDB's file CURRENT is missing";
     const verdicts = await Promise.all(
       tables.map(async (name) => ({ name, reason: await this.#jobs.inspectTable(join(path, name)) })),
@@ -160,7 +161,10 @@ export class StateGenerations {
     return damaged === undefined ? null : `${damaged.name} is damaged, ${damaged.reason}`;
   }
 
-  /** Or why it is not to be believed. Throws for whatever a new generation would meet as well, as a full disk. */
+  /**
+   * Opens the generation, or returns why it is invalid. Throws errors that would also affect a new generation, such as
+   * a full disk.
+   */
   async #tryOpen(path: string, namesCluster: boolean): Promise<Pick<OpenedGeneration, "storage" | "meta"> | string> {
     let storage: LevelStateStorage | null = null;
     let reason: string;
@@ -199,7 +203,7 @@ export class StateGenerations {
   }
 }
 
-/** LevelDB's words for it, as `Status::ToString` has them; a file of it may also be missing. */
+/** Recognizes LevelDB's messages (`Status::ToString`) for corruption and for a missing file. */
 function isDamage(error: unknown): boolean {
   if (/Corruption: |No such file or directory/.test(messageOf(error))) return true;
   return isError(error) && error.cause !== undefined && isDamage(error.cause);

@@ -1,6 +1,6 @@
 /**
  * @module
- * The commands of compose.yaml, run as they are written, by processes in the place of containers.
+ * Runs the commands of compose.yaml verbatim, with processes instead of containers.
  */
 
 import { type ChildProcess, spawn } from "node:child_process";
@@ -87,7 +87,7 @@ describe("the commands for Docker Compose", function () {
     await new Promise<void>((resolve) => onOutputLine(child.stdout, (line) => line.startsWith("ready ") && resolve()));
   }
 
-  it("make certificates, begin a cluster that is closed, and print its first token alone", async () => {
+  it("create certificates, bootstrap a secured cluster, and print only its first token", async () => {
     await run("certificates");
     const token = await run("begin");
     expect(token).to.match(/^\S+$/);

@@ -1,6 +1,6 @@
 /**
  * @module
- * The files under scripts/deploy say only what is so: paths, settings, ports and routes are held against the project.
+ * Checks the paths, settings, ports and routes in scripts/deploy against the project.
  */
 
 import { existsSync, readFileSync } from "node:fs";
@@ -47,7 +47,7 @@ describe("the Dockerfile", () => {
     for (const source of allowed) expect(existsSync(new URL(source, root)), source).to.equal(true);
   });
 
-  it("takes over into the image what the build stage has: sources of it, or made there", () => {
+  it("copies into the image only what the build stage has or builds", () => {
     const made = ["node_modules", "dist"];
     for (const line of instructions("COPY").filter((text) => text.startsWith("--from"))) {
       const [, path = ""] = /^--from=build \/build\/(\S+) \.\/\S*$/.exec(line) ?? [];
@@ -82,9 +82,9 @@ describe("the Dockerfile", () => {
   });
 });
 
-describe("what is deployed", () => {
+describe("the deployment files", () => {
   const settings = new Map(serveSettings.map((setting) => [variableOf(setting), setting]));
-  /** Of the other commands and tools that the files call. */
+  /** Flags of the other commands and tools that the files call. */
   const foreignFlags = [
     "--rm",
     "--init",
@@ -111,24 +111,24 @@ describe("what is deployed", () => {
   ];
 
   for (const name of names) {
-    it(`sets only what a node can be told: ${name}`, () => {
+    it(`set only options that a node has: ${name}`, () => {
       const text = files[name] ?? "";
       const flags = [...serveSettings.map(flagOf), ...foreignFlags];
       for (const [flag] of text.matchAll(/(?<![\w-])--[a-z][a-z-]+/g)) expect(flags, flag).to.include(flag);
-      // That one is another's: Kubernetes makes it.
+      // Kubernetes sets this variable.
       for (const [variable] of text.matchAll(/\bBALSA_(?!CLIENT_PORT\b)[A-Z_]+/g)) {
         expect([...settings.keys()], variable).to.include(variable);
       }
     });
 
-    it(`names only the ports that the image exposes: ${name}`, () => {
+    it(`name only the ports that the image exposes: ${name}`, () => {
       const published = ["8092", "8093"];
       const known = [...instructions("EXPOSE").join(" ").split(" "), ...published];
       for (const [port] of (files[name] ?? "").matchAll(/\b[89]09\d\b/g)) expect(known, port).to.include(port);
     });
   }
 
-  it("listens outside loopback only with certificates and tokens, and tells others a name", () => {
+  it("listen outside loopback only with certificates and tokens, and advertise a name", () => {
     for (const name of ["compose.yaml", "kubernetes.yaml"] as const) {
       const text = files[name];
       expect(text).to.match(/BALSA_HTTP\b.*0\.0\.0\.0:8091/);
@@ -144,7 +144,7 @@ describe("what is deployed", () => {
     expect(files["balsa.service"]).to.match(/^Environment=BALSA_TOKENS=required$/m);
   });
 
-  it("is probed at routes that exist, and given the time to close that a node takes", () => {
+  it("probe routes that exist, and allow a node enough time to shut down", () => {
     const probes = [...(files["kubernetes.yaml"] ?? "").matchAll(/path: (\/\S+), port: http, scheme: HTTPS/g)].map(
       ([, path]) => path,
     );
@@ -156,14 +156,14 @@ describe("what is deployed", () => {
     expect(Number(/stop_grace_period: (\d+)s/.exec(files["compose.yaml"] ?? "")?.[1])).to.be.above(10);
   });
 
-  it("runs under systemd as a user of its own, with the directory and the time that a node needs", () => {
+  it("run under systemd as a dedicated user, with the directory and timeouts that a node needs", () => {
     const unit = (files["balsa.service"] ?? "").split("\n");
     expect(unit).to.include.members(["ExecStart=balsa serve", "DynamicUser=yes", "StateDirectory=balsa"]);
     expect(unit.find((line) => line.startsWith("Environment="))).to.include("BALSA_DATA=/var/lib/balsa");
     expect(Number(/^TimeoutStopSec=(\d+)$/m.exec(unit.join("\n"))?.[1])).to.be.above(10);
   });
 
-  it("uses no specifier that systemd 247 lacks, and finds each credential where systemd puts it", () => {
+  it("use no specifier that systemd 247 lacks, and find each credential where systemd puts it", () => {
     const unit = files["balsa.service"] ?? "";
     expect([...new Set(unit.match(/%./g))]).to.deep.equal(["%n"]);
     const loaded = [...unit.matchAll(/^LoadCredential=([^:]+):/gm)].map(([, name]) => `/run/credentials/%n/${name}`);
@@ -171,26 +171,26 @@ describe("what is deployed", () => {
     expect([...new Set(used)]).to.have.members(loaded);
   });
 
-  it("has certificates for every name under which Kubernetes clients are accepted", () => {
+  it("have certificates for every name under which Kubernetes clients are accepted", () => {
     const [, allowed = ""] = /BALSA_ALLOWED_HOST\n +value: "(.+)"/.exec(files["kubernetes.yaml"] ?? "") ?? [];
     const [, certified = ""] = /cert node \$pod --host (\S+)/.exec(files["README.md"] ?? "") ?? [];
     expect(certified.split(",")).to.include.members(allowed.replaceAll("$(NAMESPACE)", "default").split(","));
   });
 
-  it("builds nothing in the Compose command whose output is the token", () => {
+  it("build nothing in the Compose command whose output is the token", () => {
     expect(files["README.md"]).to.include(
       "docker compose up certificates\ndocker compose run --rm -T --no-deps begin > ops.token\n",
     );
     expect(files["compose.yaml"]).to.match(/^x-node: &node\n(?: .*\n)* {2}pull_policy: never\n/m);
   });
 
-  it("builds one image, for all nodes of a machine", () => {
+  it("build one image for all nodes of a machine", () => {
     expect(files["compose.yaml"]?.match(/^ +build:/gm)).to.have.length(1);
     const images = [...(files["compose.yaml"] ?? "").matchAll(/^ +image: (.+)$/gm)].map(([, image]) => image);
     expect(new Set(images)).to.deep.equal(new Set(["balsa"]));
   });
 
-  it("has one node that may begin, in each place, and only when it is asked for", () => {
+  it("each have one node that may bootstrap, and only on request", () => {
     for (const name of ["compose.yaml", "kubernetes.yaml"])
       expect(files[name]?.match(/--bootstrap/g)).to.have.length(1);
     expect(files["compose.yaml"]).to.match(/\n {2}begin:\n {4}<<: \*node\n {4}profiles: \[begin\]\n/);

@@ -23,7 +23,7 @@ const pages = ["README.md", ...readdirSync(new URL("docs/", root)).map((name) =>
   page.endsWith(".md"),
 );
 
-/** What each example prints. One that watches goes on, and is ended when it has printed that. */
+/** What each example prints. One that watches keeps running, and is stopped after that output. */
 const outputs: Readonly<Record<string, { readonly prints: string; readonly watches?: string }>> = {
   cache: { prints: "Ann Lee\n" },
   client: { prints: "config/host a\nconfig/port 8081\n" },
@@ -98,7 +98,7 @@ describe("the examples of the docs", () => {
     }).timeout(60_000); // Some start three nodes more, in a process of their own.
   }
 
-  /** The pages name the ports of `npm start`; here others may use them. */
+  /** Replaces the ports of `npm start`, which the pages use, because other processes may hold them here. */
   function atThisCluster(code: string): string {
     const hosts = cluster.nodes.map(({ httpUrl }) => new URL(httpUrl).host);
     return code
@@ -107,7 +107,7 @@ describe("the examples of the docs", () => {
   }
 });
 
-/** As `balsa cert` names them. */
+/** Saves certificates under the names that `balsa cert` uses. */
 async function saveCertificates(directory: string): Promise<void> {
   const authority = makeAuthority();
   const node = makeNodeCertificate(authority, "n1");

@@ -1,6 +1,6 @@
 /**
  * @module
- * The docs hold what the code has: tables of settings word for word, and only flags, variables and scripts that exist.
+ * Checks the docs against the code: tables of settings verbatim, and only flags, variables and scripts that exist.
  */
 
 import { readdirSync, readFileSync } from "node:fs";
@@ -18,7 +18,7 @@ const manifest = JSON.parse(read("package.json")) as { version: string; scripts:
 const scripts = Object.keys(manifest.scripts);
 /** These are about scripts, Node, test runners and other stores as well, which have flags of their own. */
 const aboutMore = /^docs\/(?:architecture\/|development|guarantees|lineage|performance|testing)/;
-/** Of curl, npm and others that the pages call. */
+/** Flags of curl, npm and other programs that the pages call. */
 const foreignFlags = [
   "--help",
   "--data-binary",
@@ -38,7 +38,7 @@ const foreignFlags = [
   "--allow-git",
   "--omit",
 ];
-/** What `balsa lock` and `balsa watch` tell the commands that they run. */
+/** The variables that `balsa lock` and `balsa watch` set for the commands that they run. */
 const variablesOfCommands = [
   ...["NAME", "KEY", "FENCE"].map((name) => `BALSA_LOCK_${name}`),
   ...["KIND", "KEY", "KEY_BASE64", "REVISION", "ID"].map((name) => `BALSA_WATCH_${name}`),
@@ -55,7 +55,7 @@ function read(page: string): string {
   return readFileSync(new URL(page, root), "utf8");
 }
 
-/** As the page must have it. */
+/** The table row that the page must have for a setting. */
 function row(setting: Setting): string {
   const { placeholder, choices, help } = setting;
   const flag = placeholder === undefined ? flagOf(setting) : `${flagOf(setting)} <${placeholder}>`;
@@ -64,7 +64,7 @@ function row(setting: Setting): string {
   return `| \`${flag}\` | \`${variableOf(setting)}\` | ${byDefault} | ${explained} |`;
 }
 
-/** Of the command and of all below it. */
+/** The flags of a command and of all its subcommands. */
 function flagsOf(command: Command): readonly string[] {
   const own = command.options.flatMap(({ long }) => (typeof long === "string" ? [long] : []));
   return [...own, ...command.commands.flatMap((below) => flagsOf(below))];
@@ -128,7 +128,7 @@ describe("docs/guarantees.md", () => {
 });
 
 describe("docs/architecture/reads-and-writes.md", () => {
-  it("names functions that exist, on the way of a write and of a read", () => {
+  it("names functions that exist on the write path and the read path", () => {
     const rows = read("docs/architecture/reads-and-writes.md").matchAll(/^\| [\d, ]+ \| \w+ \| (.+) \|$/gm);
     const named = [...rows]
       .flatMap(([, functions = ""]) => functions.match(/`[^`]+`/g) ?? [])

@@ -1,6 +1,6 @@
 /**
  * @module
- * What loading the client brings along: nothing but node:http on Node, and nothing at all elsewhere.
+ * What the client imports: only node:http on Node, and nothing elsewhere.
  */
 
 import { readFileSync } from "node:fs";
@@ -14,9 +14,9 @@ const importing =
   /^\s*(?:import|export)\s[^"';]*?from\s*"([^"]+)"|^\s*import\s*"([^"]+)"|\bimport\(\s*["'`]?([^)"'`]*)/gm;
 
 interface Graph {
-  /** What the module and all that it imports want from outside of the project. */
+  /** The external imports of the module and its dependencies. */
   readonly outside: ReadonlySet<string>;
-  /** What they load once it is needed. */
+  /** The imports that are loaded lazily. */
   readonly later: ReadonlySet<string>;
   readonly files: readonly URL[];
 }
@@ -36,7 +36,7 @@ function graphOf(entry: string): Graph {
 }
 
 describe("the import graph of the client", () => {
-  it("has node:http alone on Node, TLS for nodes that have it, and no package", () => {
+  it("has only node:http on Node, loads TLS on demand, and has no package", () => {
     const { outside, later, files } = graphOf("index.js");
     expect([...outside]).to.deep.equal(["node:http"]);
     expect([...later]).to.deep.equal(["node:https", "node:tls", "node:fs/promises"]);
@@ -53,7 +53,7 @@ describe("the import graph of the client", () => {
     }
   });
 
-  it("gives the same names everywhere, by the conditions of the package", () => {
+  it("exports the same names under every condition of the package", () => {
     expect(Object.keys(elsewhere)).to.deep.equal(Object.keys(onNode));
     const manifest = JSON.parse(
       readFileSync(new URL("../../package.json", client.href.replace("/src/client/", "/src/")), "utf8"),

@@ -1,6 +1,6 @@
 /**
  * @module
- * The start command of kubernetes.yaml, run as it is written, by processes in the place of pods.
+ * Runs the start command of kubernetes.yaml verbatim, with processes instead of pods.
  */
 
 import { type ChildProcess, spawn } from "node:child_process";
@@ -22,7 +22,7 @@ const [, startCommand = ""] = /\n {10}args:\n {12}- \|\n((?: {14}.*\n)+)/.exec(r
 interface Pod {
   readonly process: ChildProcess;
   readonly ready: Promise<void>;
-  /** Resolves when it says that no node answers yet. */
+  /** Resolves when the pod logs that no node responds yet. */
   readonly waits: Promise<void>;
 }
 
@@ -53,7 +53,7 @@ describe("the start command for Kubernetes", function () {
     return { http: `127.0.0.1:${ports[ordinal * 2]}`, raft: `127.0.0.1:${ports[ordinal * 2 + 1]}` };
   }
 
-  /** As the secret is mounted. */
+  /** The pod's TLS variables, with paths as the secret is mounted. */
   function tlsOf(ordinal: number): Readonly<Record<string, string>> {
     const file = (name: string): string => join(directory, "tls", name);
     const files = {

@@ -1,6 +1,6 @@
 /**
  * @module
- * The tidy check sees what it is there for, and nothing else.
+ * The tidy check finds what it should, and nothing else.
  */
 
 import { posix } from "node:path";
@@ -20,19 +20,19 @@ function lines(count: number): string {
 }
 
 describe("the tidy check", () => {
-  it("is content with a tidy file", () => {
+  it("accepts a tidy file", () => {
     const text = `${header}import type { Term } from "../raft/types.ts";\n\nexport function a(): Term {\n${lines(68)}}\n`;
     expect(whys("src/kv/a.ts", text)).to.deep.equal([]);
   });
 
-  it("sees a file that is too long, and one without a header", () => {
+  it("finds a file that is too long, and one without a header", () => {
     expect(whys("src/kv/a.ts", header + "\n".repeat(396))).to.deep.equal([]);
     expect(whys("src/kv/a.ts", header + "\n".repeat(397))).to.deep.equal(["401: 401 lines; a file has at most 400"]);
     expect(whys("src/kv/a.ts", "const a = 1;\n")).to.have.length(1);
     expect(whys("test/kv/a.test.ts", "const a = 1;\n")).to.deep.equal([]);
   });
 
-  it("sees functions, methods and arrows that are too long, wherever their signature ends", () => {
+  it("finds functions, methods and arrows that are too long, wherever their signature ends", () => {
     for (const opening of [
       "export function a(): void {",
       "async function a() {",
@@ -52,7 +52,7 @@ describe("the tidy check", () => {
     expect(whys("src/kv/a.ts", `${header}if (a) {\n${lines(100)}}\n`)).to.deep.equal([]);
   });
 
-  it("sees words that may not stay, in code and in comments", () => {
+  it("finds forbidden words in code and in comments", () => {
     const later = ["TO", "DO"].join("");
     const anything = ["a", "ny"].join("");
     const only = ["it.on", 'ly("a")'].join("");
@@ -63,7 +63,7 @@ describe("the tidy check", () => {
     expect(whys("test/kv/a.test.ts", only)).to.deep.equal(["1: a test that hides the others"]);
   });
 
-  it("sees checks that fail for values of another realm, in what programs import", () => {
+  it("finds checks that fail for values of another realm, in code that programs import", () => {
     const foreign =
       "an instanceof that is false for a value of another realm (Jest): see errors/caught.ts and kv/bytes.ts";
     expect(whys("src/kv/a.ts", `${header}const a = b instanceof Uint8Array;\n`)).to.deep.equal([`5: ${foreign}`]);
@@ -71,7 +71,7 @@ describe("the tidy check", () => {
     expect(whys("test/kv/a.test.ts", "const a = b instanceof Error;\n")).to.deep.equal([]);
   });
 
-  it("sees code of a layer of which only types may be imported, and layers that may not be imported at all", () => {
+  it("finds value imports from a type-only layer, and imports from forbidden layers", () => {
     const from = (path: string, file: string): readonly string[] => whys(file, `${header}import ${path};\n`);
     expect(from('type { A } from "../raft/types.ts"', "src/kv/a.ts")).to.deep.equal([]);
     expect(from('{ a } from "../raft/types.ts"', "src/kv/a.ts")).to.deep.equal(["5: kv may not import code of raft"]);
@@ -145,7 +145,7 @@ describe("the check of documents", () => {
     expect(linked("```\n[a](a.md)\n```")).to.deep.equal([]);
   });
 
-  it("finds prose that is too wide, but lets tables and code be", () => {
+  it("finds prose that is too wide, but ignores tables and code", () => {
     const wide = "a".repeat(121);
     expect(linked(wide)).to.have.length(1);
     expect(linked(`| ${wide} |\n\`\`\`\n${wide}\n\`\`\``)).to.deep.equal([]);

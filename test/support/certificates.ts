@@ -1,7 +1,7 @@
 /**
  * @module
- * Certificates as tests need them: ended ones, chains, any names. Written as DER by hand, so that what reads and checks
- * certificates is not tested against itself.
+ * Certificates for tests: expired ones, chains, any names. The DER is encoded here, so that the code that reads and
+ * checks certificates is not tested against itself.
  */
 
 import { createPublicKey, generateKeyPairSync, type KeyObject, randomBytes, sign, X509Certificate } from "node:crypto";
@@ -18,7 +18,7 @@ export interface MadeCertificate {
 
 export interface CertificateWish {
   readonly name: string;
-  /** Signs itself without one. */
+  /** Without an issuer, the certificate is self-signed. */
   readonly issuer?: MadeCertificate;
   readonly isAuthority?: boolean;
   /** Host names and IPv4 addresses. */
@@ -29,7 +29,7 @@ export interface CertificateWish {
   /** Days from now; negative ones are in the past. */
   readonly fromDays?: number;
   readonly toDays?: number;
-  /** Of another certificate with the same key. */
+  /** Reuses the key of another certificate. */
   readonly privateKey?: KeyObject;
 }
 
@@ -62,7 +62,7 @@ export function makeAuthority(name = "test authority"): MadeCertificate {
   return makeCertificate({ name, isAuthority: true, toDays: 3650 });
 }
 
-/** As the nodes of a cluster have them: for both ends of a connection, and for this machine. */
+/** A certificate as cluster nodes have it: valid as client and server, for this machine. */
 export function makeNodeCertificate(issuer: MadeCertificate, id: string, toDays = 30): MadeCertificate {
   const uris = [`balsa://node/${encodeURIComponent(id)}`];
   return makeCertificate({ name: id, issuer, hosts: ["localhost", "127.0.0.1"], uris, toDays });

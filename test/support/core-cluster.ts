@@ -19,11 +19,11 @@ const tickMs = 100;
 
 export class CoreCluster {
   readonly nodes: CoreNode[];
-  /** On their way, oldest first. */
+  /** Messages in flight, oldest first. */
   network: Message[] = [];
-  /** What the clocks of all nodes say, which know it with leases; ticks move it. */
+  /** The clock of all nodes, which they read when lease reads are on. Ticks advance it. */
   nowMs = 1_000_000;
-  /** What the network loses. */
+  /** Selects the messages that the network drops. */
   loses: (message: Message) => boolean = () => false;
   /** The state that each snapshot stands for. */
   readonly #snapshots = new Map<number, readonly Entry[]>();
@@ -42,14 +42,14 @@ export class CoreCluster {
     return found;
   }
 
-  /** A new node, which knows nobody unless the cluster's configuration was not founded by an entry. */
+  /** Adds a node. It knows no members, unless the cluster's configuration did not come from a log entry. */
   add(id: NodeId, configuration: Configuration = emptyConfiguration): CoreNode {
     const node = this.#made(optionsOf(id), configuration);
     this.nodes.push(node);
     return node;
   }
 
-  /** Ends a node's turn: its messages are on their way. */
+  /** Ends a node's step, and puts its messages in flight. */
   turn(node: CoreNode): Effects {
     const effects = node.collect();
     this.network.push(...effects.messages.filter((message) => !this.loses(message)));
@@ -70,7 +70,7 @@ export class CoreCluster {
     if (node?.alive === true) node.step({ kind: "receive", message, levelMax, incarnation });
   }
 
-  /** All that a node's own disk and state machine still have to do. */
+  /** Runs all pending work of a node's disk and state machine. */
   work(node: CoreNode): boolean {
     let worked = false;
     while (node.persist()) worked = true;
@@ -99,7 +99,7 @@ export class CoreCluster {
     throw new Error("the cluster does not come to rest");
   }
 
-  /** So many ticks on the nodes that live, or on those named, everything settled after each. */
+  /** Runs `ticks` ticks on the live nodes, or on those in `ids`, and settles after each. */
   tick(ticks: number, ids?: readonly NodeId[]): void {
     for (let tick = 0; tick < ticks; tick += 1) {
       this.nowMs += tickMs;
@@ -130,7 +130,7 @@ export class CoreCluster {
     this.node(id).step({ kind: "propose", proposalId, proposal: { kind: "configuration", change } });
   }
 
-  /** Nodes named reach only each other; the others likewise. */
+  /** Partitions the network into the named nodes and the rest. */
   isolate(...ids: readonly NodeId[]): void {
     this.loses = ({ from, to }) => ids.includes(from) !== ids.includes(to);
   }

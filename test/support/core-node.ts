@@ -1,7 +1,7 @@
 /**
  * @module
- * One core with a disk that survives it and a state machine that lists what it applied; every write, read and
- * execution is a call, so that a test decides their order.
+ * One core, with a disk that survives it and a state machine that lists what it applied. Every write, read and apply is
+ * a call, so that a test decides their order.
  */
 
 import { defaults as nodeDefaults, raftOptions } from "../../src/cluster/options/defaults.ts";
@@ -34,19 +34,19 @@ export const noSnapshot: SnapshotMetadata = {
   configuration: emptyConfiguration,
 };
 
-/** What a node knows to be committed that has just been founded. */
+/** The committed position of a newly bootstrapped node. */
 export const noneCommitted = { index: 0, term: 0 } as const;
 
 export function memberOf(id: NodeId, standing: Member["standing"] = "voter"): Member {
   return { httpAddr: `${id}:80`, raftAddr: `${id}:90`, incarnation: id, standing };
 }
 
-/** Voters, and learners that are to stay so, at the level that a cluster of this release reaches. */
+/** Voters and permanent learners, at the cluster version that this release reaches. */
 export function configurationOf(voters: readonly NodeId[], learners: readonly NodeId[] = []): Configuration {
   return { ...firstLevelOf(voters, learners), level: levelMax };
 }
 
-/** The same before any leader has raised the level. */
+/** Like `configurationOf`, before any leader has raised the cluster version. */
 export function firstLevelOf(voters: readonly NodeId[], learners: readonly NodeId[] = []): Configuration {
   const members: Record<NodeId, Member> = {};
   for (const id of voters) members[id] = memberOf(id);
@@ -57,7 +57,7 @@ export function firstLevelOf(voters: readonly NodeId[], learners: readonly NodeI
 /** For tests of compaction: a snapshot leaves none of its entries in the log, not even for members that lag. */
 export const compactsAll = { trailingEntries: 0, laggardBytesMax: 0 } as const;
 
-/** The options that ship, with bounds that a test reaches. */
+/** The production options, with limits low enough for tests to reach. */
 export function optionsOf(id: NodeId, changes: Partial<RaftOptions> = {}): RaftOptions {
   // Nodes that draw the same timeouts would split every vote.
   const seed = Array.from(id).reduce((sum, letter) => sum * 31 + letter.charCodeAt(0), 7 + 7919 * (changes.seed ?? 0));
@@ -84,11 +84,11 @@ export interface CoreDisk {
   startTime: number;
   entries: Entry[];
   snapshot: SnapshotMetadata;
-  /** All that was ever executed, in order: the state machine is a list. */
+  /** Every applied entry, in order: the state machine is a list. */
   applied: Entry[];
   appliedIndex: number;
   configuration: Configuration;
-  /** What is kept beside the log; null before the first start. Left out: nothing is kept. */
+  /** The stored peer records; null before the first start. If omitted, none are stored. */
   witness?: WitnessRecord | null;
 }
 
@@ -97,10 +97,10 @@ export interface Propositions {
   readonly refused: { readonly proposalId: number; readonly reason: string }[];
 }
 
-/** One node: its core, and what its owner has under way. */
+/** One node: its core, and its owner's work in flight. */
 export class CoreNode {
   readonly id: NodeId;
-  /** Of the present process; a test may start the next one as another release. */
+  /** The options of the current process. A test may change them to restart as another release. */
   options: RaftOptions;
   disk: CoreDisk;
   state: RaftState;
@@ -110,11 +110,11 @@ export class CoreNode {
   installing: SnapshotMetadata | null = null;
   /** The state that a snapshot stands for. */
   stateOf: (snapshot: SnapshotMetadata) => readonly Entry[] = () => [];
-  /** False: an installation takes its time. */
+  /** False: an install stays pending until the test calls `install`. */
   installs = true;
-  /** False: the state machine stands still. */
+  /** False: the state machine is stalled. */
   executes = true;
-  /** The log is reset to what is being installed after this write. */
+  /** The write after which the log is reset to the snapshot being installed. */
   #resetAfter = 0;
   #isLogReset = false;
   granted: ReadGrant[] = [];
@@ -122,7 +122,7 @@ export class CoreNode {
   proposals: Propositions = { accepted: [], refused: [] };
   alive = true;
   #boots = 0;
-  /** The number of what was written beside the log and is not acknowledged yet; 0: none. */
+  /** The number of the unacknowledged write of peer records. 0: none. */
   #remembered = 0;
   readonly #founding: Configuration;
 
@@ -144,7 +144,7 @@ export class CoreNode {
     this.state = this.#boot();
   }
 
-  /** Ends the process: of what was under way, the first `writesKept` appends reach the disk. */
+  /** Crashes the process. Of the writes in flight, the first `writesKept` appends reach the disk. */
   crash(writesKept = 0): void {
     this.alive = false;
     for (const append of this.appends.slice(0, writesKept)) this.#write(append);
@@ -164,7 +164,7 @@ export class CoreNode {
     step(this.state, input);
   }
 
-  /** Collects, keeps what is asked of the owner, and gives what is to be sent. */
+  /** Collects the core's effects, queues the owner's work, and returns the effects to send. */
   collect(): Effects {
     const effects = collect(this.state);
     if (effects.append !== null) this.appends.push(effects.append);
@@ -194,7 +194,7 @@ export class CoreNode {
     return true;
   }
 
-  /** What was to be remembered is; false when that is nothing. */
+  /** Makes the pending peer records durable; false when there are none. */
   recall(): boolean {
     const id = this.#remembered;
     this.#remembered = 0;
@@ -202,7 +202,7 @@ export class CoreNode {
     return id > 0;
   }
 
-  /** The state machine executes all it was given; false when that is nothing. */
+  /** Applies all entries sent to the state machine; false when there are none. */
   apply(): boolean {
     const last = this.applying.at(-1);
     if (last === undefined || !this.executes) return false;
@@ -216,7 +216,7 @@ export class CoreNode {
     return true;
   }
 
-  /** The oldest question to the log is answered; false when there is none. */
+  /** Completes the oldest log read; false when there is none. */
   read(): boolean {
     const ask = this.reads.shift();
     if (ask === undefined) return false;
@@ -240,7 +240,7 @@ export class CoreNode {
     return snapshot;
   }
 
-  /** The snapshot under way takes the place of log and state; false when there is none. */
+  /** The pending snapshot replaces the log and the state; false when there is none. */
   install(): boolean {
     const snapshot = this.installing;
     if (snapshot === null || !this.installs || this.appends.some(({ writeId }) => writeId <= this.#resetAfter))

@@ -1,12 +1,12 @@
 /**
  * @module
- * How much of the disk a directory takes, also while a database moves files about in it.
+ * The disk usage of a directory, even while a database moves files in it.
  */
 
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 
-/** Bytes of all files; looks again when one that was listed is gone, since what it held stands in another then. */
+/** The total size of all files. Scans again when a listed file is gone, since its data has moved to another. */
 export async function bytesIn(directory: string): Promise<number> {
   for (;;) {
     const names = await readdir(directory);

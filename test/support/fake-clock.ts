@@ -1,6 +1,6 @@
 /**
  * @module
- * Timers that fire only when the test moves their clock. Sockets, `setImmediate` and `until` go on as they are.
+ * Timers that fire only when the test advances their clock. Sockets, `setImmediate` and `until` are unaffected.
  */
 
 import { type Clock, install } from "@sinonjs/fake-timers";
@@ -9,13 +9,13 @@ import { afterEach } from "mocha";
 export type FakeClock = Pick<Clock, "tick" | "countTimers">;
 
 export interface FakeClockOptions {
-  /** Whether `performance.now()` follows the fake clock, too. It goes on from the real time. */
+  /** Whether `performance.now()` also follows the fake clock, starting from the real time. */
   readonly withNow?: boolean;
 }
 
 /**
- * Gives what a test calls to put all new timers of this thread on a fake clock. Real ones are back after the test, also
- * when it times out. Call this before any `afterEach` that needs them.
+ * Returns a function that a test calls to put all new timers of this thread on a fake clock. Real timers are restored
+ * after the test, even if it times out. Call this before any `afterEach` that needs them.
  */
 export function fakeClocks({ withNow = false }: FakeClockOptions = {}): () => FakeClock {
   let clock: Clock | undefined;

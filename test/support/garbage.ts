@@ -1,12 +1,12 @@
 /**
  * @module
- * The collector, when a test asks for it.
+ * Garbage collection on demand.
  */
 
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 
-/** A major collection, in a turn that holds no tick. */
+/** Runs a major collection in an event-loop iteration that retains no tick object. */
 export function collectGarbage(): Promise<void> {
   setFlagsFromString("--expose-gc");
   const gc = runInNewContext("gc") as () => void;

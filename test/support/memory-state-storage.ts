@@ -17,7 +17,7 @@ import {
 
 export class MemoryStateStorage implements StateStorage {
   readonly #rows = new Map<string, Row>();
-  /** All rows in order; null after a key came or went. */
+  /** All rows in order; null after a write. */
   #sorted: readonly Row[] | null = null;
 
   get(key: Uint8Array): Uint8Array | undefined {

@@ -1,6 +1,6 @@
 /**
  * @module
- * Tickets that tests call by numbers.
+ * Tickets that tests identify by number.
  */
 
 import { Ticket } from "../../src/actors/ingress/request.ts";

@@ -1,14 +1,14 @@
 /**
  * @module
- * Whether something keeps a program running. It is asked in a way that does not keep it running.
+ * Checks whether something keeps a program running, in a way that does not itself keep it running.
  */
 
 import type { ChildProcessWithoutNullStreams } from "node:child_process";
 
-/** A line for the program. With it, the program prints `runs` each time it is asked. */
+/** A line for the program, which makes it print `runs` for each probe. */
 export const answersWhileItRuns = 'process.stdin.on("data", () => console.log("runs")).unref();';
 
-/** Ask when the program has nothing left to do but wait. An answer needs a new round of its event loop. */
+/** Call this when the program has nothing left to do but wait. A response needs another event-loop iteration. */
 export async function stillRuns(child: ChildProcessWithoutNullStreams): Promise<boolean> {
   if (child.stdout.closed) return false;
   return await new Promise((resolve) => {

@@ -1,9 +1,9 @@
 /**
  * @module
- * Waiting for what threads and nodes come to by themselves.
+ * Polling for conditions that threads and nodes reach by themselves.
  */
 
-/** Polling goes on under a fake clock. */
+/** Polling continues under a fake clock. */
 const realSetTimeout = setTimeout;
 const realNow = performance.now.bind(performance);
 
@@ -26,7 +26,7 @@ export async function until<T>(
   }
 }
 
-/** The same for a condition. */
+/** Like `until`, for a boolean condition. */
 export async function untilTrue(what: string, condition: () => boolean, withinMs?: number): Promise<void> {
   await until(what, () => (condition() ? true : undefined), withinMs);
 }

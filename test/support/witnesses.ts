@@ -1,6 +1,6 @@
 /**
  * @module
- * Clusters of cores that remember each other's disks, and what tests do to those.
+ * Clusters of cores that keep peer records, and helpers to roll their disks back.
  */
 
 import type { RaftOptions } from "../../src/raft/options.ts";
@@ -9,10 +9,10 @@ import { CoreCluster } from "./core-cluster.ts";
 import { type CoreDisk, type CoreNode, configurationOf, memberOf } from "./core-node.ts";
 
 export const ids: readonly string[] = ["a", "b", "c"];
-/** A leader tells how far its followers are in less than so many ticks. */
+/** A leader announces its followers' durable positions in fewer than this many ticks. */
 export const noticeTicks = 31;
 
-/** Nodes that remember each other's disks, as they do from level 2 on; a leads, and has written. */
+/** Nodes that keep peer records, as from cluster version 2 on. Node a leads, and has written. */
 export function clusterOf(
   nodes: readonly string[] = ids,
   level: number = levelMax,
@@ -25,7 +25,7 @@ export function clusterOf(
   return cluster;
 }
 
-/** The configuration does not name these voters' directories: an older release has promoted them. */
+/** The configuration lacks the incarnations of these voters, because an older release promoted them. */
 export function clusterWithUnnamed(...unnamed: readonly string[]): CoreCluster {
   const configuration = configurationOf(ids);
   const members = { ...configuration.members };

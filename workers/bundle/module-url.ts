@@ -1,7 +1,7 @@
 /**
  * @module
- * What stands for `import.meta.url` in the bundles of `dist/threads`, which are CommonJS: the binary's. So only modules that
- * lie as deep as it does, in `src/<folder>`, may find files by their own URL.
+ * Replaces `import.meta.url` in the CommonJS bundles of `dist/threads` with the URL of the binary. So only modules at
+ * the binary's depth, directly in `src/<folder>`, may locate files by their own URL.
  */
 
 import { pathToFileURL } from "node:url";

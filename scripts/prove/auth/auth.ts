@@ -1,6 +1,6 @@
 /**
  * @module
- * Experiment: who gets in where there are TLS and tokens, and how a cluster comes to have them while it is used.
+ * Experiment: authentication and authorization with TLS and tokens, and enabling both on a cluster under load.
  */
 
 import { readFileSync } from "node:fs";
@@ -21,10 +21,10 @@ const revokedMsMax = 1_000;
 export const doors: Experiment = {
   name: "doors",
   claim:
-    "With TLS and tokens, nobody does what they have no right to, and a cluster is closed without a failed request.",
+    "With TLS and tokens, no request succeeds without permission, and a cluster is secured without a failed request.",
   does:
     "Three nodes with certificates and tokens, set up by the command line; each kind of principal tries each kind of " +
-    "request at each node; a token is revoked under an open watch. Then an open cluster is closed node by node, and its " +
+    "request at each node; a token is revoked under an open watch. Then an open cluster is secured node by node, and its " +
     `certificates are replaced, while ${programs} programs write and read.`,
   async run(stage: Stage) {
     const closed = await closedFromTheStart(stage);
@@ -48,7 +48,7 @@ async function closedFromTheStart(stage: Stage): Promise<readonly Check[]> {
   return checks;
 }
 
-/** Each principal, each operation, each node. */
+/** Tries each operation as each principal on each node. */
 async function matrix(stage: Stage, cluster: DoorsCluster): Promise<Check> {
   const client = cluster.client(true, cluster.tokens.get("root"));
   await cluster.settle(client);
@@ -69,7 +69,7 @@ async function matrix(stage: Stage, cluster: DoorsCluster): Promise<Check> {
     .slice(0, 5)
     .map(({ operation, by, wanted, got }) => `${operation.what} by ${by}: ${got}, not ${wanted}`);
   return {
-    what: "requests that were judged wrongly",
+    what: "requests with a wrong authorization decision",
     wanted: "0",
     measured: `${wrong.length} of ${formatCount(attempts.length)}${shown.length === 0 ? "" : ` (${shown.join("; ")})`}`,
     holds: wrong.length === 0 && attempts.length > 0,
@@ -114,7 +114,7 @@ async function closedWhileUsed(stage: Stage): Promise<readonly Check[]> {
       await cluster.start(node, mode, tokens);
     }
   };
-  stage.say("each port takes TLS too, and tokens are accepted");
+  stage.say("each port accepts TLS too, and tokens are accepted");
   await restart("both", "accepted");
   await cluster.createToken("root", principals.root);
   await cluster.createToken("program", ["--read", "a/", "--write", "a/"]);
@@ -132,8 +132,8 @@ async function closedWhileUsed(stage: Stage): Promise<readonly Check[]> {
   const stillOpen = await Promise.all(cluster.hosts.map((host) => isOpen(host)));
   for (const client of [open, secure]) client.close();
   return [
-    failures("while an open cluster was closed", calls, load.failures.slice(0, failed)),
-    { what: "nodes that take a plain request afterwards", wanted: "0", ...counted(stillOpen) },
+    failures("while an open cluster was secured", calls, load.failures.slice(0, failed)),
+    { what: "nodes that accept a plain request afterwards", wanted: "0", ...counted(stillOpen) },
     failures("while certificates were replaced", load.calls - calls, load.failures.slice(failed)),
     { what: "nodes that show their new certificate", wanted: "3", measured: String(replaced), holds: replaced === 3 },
   ];
@@ -150,13 +150,13 @@ function counted(open: readonly boolean[]): Pick<Check, "measured" | "holds"> {
   return { measured: String(count), holds: count === 0 };
 }
 
-/** Whether somebody without TLS and token reads there. */
+/** Whether a client without TLS and token can read from this host. */
 async function isOpen(host: string): Promise<boolean> {
   const answer = await fetch(`http://${host}/key/a`).catch(() => null);
   return answer !== null && (answer.ok || answer.status === 404);
 }
 
-/** How many nodes take theirs up. */
+/** Returns how many nodes serve their new certificate. */
 async function replaceCertificates(stage: Stage, cluster: DoorsCluster): Promise<number> {
   stage.say("balsa cert node n1, n2, n3 --yes, while they run");
   const ca = readFileSync(cluster.ca);

@@ -1,6 +1,6 @@
 /**
  * @module
- * Programs that use a cluster by the client library while its doors are changed, and what they meet.
+ * Load through the client library while the cluster's TLS and token options change. Records the failures.
  */
 
 import { sleep } from "../../../src/base/async/timer.ts";
@@ -19,12 +19,12 @@ export class ClientLoad {
     this.#loops = Promise.all(Array.from({ length: programs }, (_, at) => this.#run(`a/program-${at}`)));
   }
 
-  /** Later calls go by this client. */
+  /** Later calls use this client. */
   use(client: BalsaClient): void {
     this.#client = client;
   }
 
-  /** Resolves when so many more calls have succeeded or failed. */
+  /** Resolves after `count` more calls have completed. */
   async more(count: number): Promise<void> {
     const target = this.calls + count;
     while (this.calls < target) await sleep(20);
@@ -35,7 +35,7 @@ export class ClientLoad {
     await this.#loops;
   }
 
-  /** Each call is a write, or the read that has to see it. */
+  /** Alternates a write and a read that must see it. */
   async #run(key: string): Promise<void> {
     for (let round = 1; !this.#isOver; round++) {
       await this.#count(async () => void (await this.#client.put(key, String(round))));

@@ -1,12 +1,12 @@
 /**
  * @module
- * Every kind of request, and who may send it; the side doors of other stores among them.
+ * Every kind of request and the principals that may send it, including authorization bypasses known from other stores.
  */
 
 import { randomBytes } from "node:crypto";
 import { request as startRequest } from "node:https";
 
-/** Beside `nobody`, who has no token, and `stranger`, whose token is none of the cluster's. */
+/** Two more callers are tried: `nobody` has no token, and `stranger` has one that the cluster did not issue. */
 export const principals = {
   reader: ["--read", "a/"],
   writer: ["--write", "a/"],
@@ -22,11 +22,11 @@ export interface Operation {
   readonly path: string;
   readonly body?: unknown;
   readonly headers?: Readonly<Record<string, string>>;
-  /** `root` may do everything. */
+  /** The principals that are allowed. `root` always is. */
   readonly may: readonly Exclude<Principal, "root">[] | "anybody";
 }
 
-/** `lease` is the id of one that holds a key under b/. */
+/** `lease` is the id of a lease with a key under b/. */
 export function operationsWith(lease: string): readonly Operation[] {
   const nested = (operation: unknown): unknown => ({ then: [{ txn: { if: [], then: [operation] } }] });
   return [
@@ -89,7 +89,7 @@ export function operationsWith(lease: string): readonly Operation[] {
     { what: "tokens", path: "/token", may: [] },
     { what: "a new token", method: "POST", path: "/token", body: { name: "root", admin: true }, may: [] },
     { what: "a revocation", method: "DELETE", path: "/token/none", may: [] },
-    // The last one: it ends the lease.
+    // Must be last, because it revokes the lease.
     { what: "an end of that lease", method: "DELETE", path: `/lease/${lease}`, may: [] },
   ];
 }
@@ -105,7 +105,10 @@ export interface Attempt {
   readonly got: string;
 }
 
-/** Tries it as each of them, at that node; as `root` last, who may end what the others are refused. */
+/**
+ * Sends the operation to one node as each caller. `root` goes last, because it may delete what the others must be
+ * denied.
+ */
 export async function tryAll(
   operation: Operation,
   { host, ca, tokens }: { readonly host: string; readonly ca: Buffer; readonly tokens: ReadonlyMap<string, string> },
@@ -120,7 +123,7 @@ export async function tryAll(
   return attempts;
 }
 
-/** In the form of the others, so that nothing but the cluster's memory tells them apart. */
+/** A well-formed token, so that only the cluster's lookup can reject it. */
 function strangersToken(tokens: ReadonlyMap<string, string>): string {
   const known = tokens.get("root") ?? "";
   const random = randomBytes(64).toString("base64url");
@@ -133,7 +136,7 @@ function wantedOf({ may }: Operation, by: string): string {
   return (may as readonly string[]).includes(by) ? "let in" : "403";
 }
 
-/** Whoever is let in may be told that there is no such thing, or that it is so already. */
+/** An authorized request may still fail with 404, 409 or 410. */
 function verdictOf(status: number): string {
   return (status >= 200 && status < 400) || [404, 409, 410].includes(status) ? "let in" : String(status);
 }
@@ -144,7 +147,7 @@ interface Door {
   readonly token: string | undefined;
 }
 
-/** Of the answer's head: a watch has no end. 0 when there is none. */
+/** The response status, or 0 without a response. Does not wait for the body, because a watch never ends. */
 function statusOf({ method = "GET", path, body, headers = {} }: Operation, { host, ca, token }: Door): Promise<number> {
   const authorization = token === undefined ? {} : { authorization: `Bearer ${token}` };
   return new Promise((resolve) => {

@@ -1,6 +1,6 @@
 /**
  * @module
- * Experiment: backups are taken from each node under load, and each is restored and compared with what was there.
+ * Experiment: takes a backup from each node under load, restores it, and compares it with the original cluster.
  */
 
 import { join } from "node:path";
@@ -125,7 +125,7 @@ function duringChecks(backups: readonly Backup[], report: LoadReport, changes: n
   ];
 }
 
-/** Restores it, lets a second node join, and reads all of both clusters there. */
+/** Restores the backup, joins a second node, and compares that node's keys with the old cluster's. */
 async function compare(
   stage: Stage,
   old: BalsaClient,
@@ -176,7 +176,7 @@ async function compare(
   }
 }
 
-/** Walks both in the order of keys. The names of all restored keys go into `found`. */
+/** Compares both listings in key order. Adds all restored keys to `found`. */
 async function differences(
   before: AsyncGenerator<Item, void, void>,
   after: AsyncGenerator<Item, void, void>,

@@ -1,6 +1,6 @@
 /**
  * @module
- * Experiment: the network between five nodes breaks in six shapes, five times each, under load.
+ * Experiment: partitions five nodes under load in six patterns, five times each.
  */
 
 import { spawn } from "node:child_process";
@@ -31,8 +31,8 @@ const shapes: readonly Shape[] = [
   { name: "the leader alone", links: (leader, others) => between([leader], others) },
   { name: "the leader with one more", links: (leader, [one = "", ...three]) => between([leader, one], three) },
   { name: "two followers", links: (leader, [one = "", two = "", ...rest]) => between([one, two], [leader, ...rest]) },
-  { name: "nobody hears the leader", links: (leader, others) => others.map((other) => ({ from: leader, to: other })) },
-  { name: "the leader hears nobody", links: (leader, others) => others.map((other) => ({ from: other, to: leader })) },
+  { name: "the leader cannot send", links: (leader, others) => others.map((other) => ({ from: leader, to: other })) },
+  { name: "the leader cannot receive", links: (leader, others) => others.map((other) => ({ from: other, to: leader })) },
   { name: "one link of the leader", links: (leader, [one = ""]) => between([leader], [one]) },
 ];
 
@@ -47,7 +47,7 @@ export const partitions: Experiment = {
   },
 };
 
-/** In a process whose network is its own. */
+/** Runs the experiment in a child process with its own network namespace. */
 async function runInNamespaces(): Promise<readonly Check[]> {
   const args = ["--net", "--mount", "--kill-child", process.execPath, child];
   const inside = spawn("unshare", args, { stdio: ["ignore", "inherit", "inherit", "ipc"] });
@@ -95,7 +95,7 @@ export async function breakNetwork(stage: Stage, network: Network): Promise<read
       {
         what: "stale linearizable reads",
         wanted: "0",
-        measured: `${reads.stale} of ${formatCount(reads.reads)}${reads.example === null ? "" : ` (${reads.example})`}; ${formatCount(reads.refused)} refused`,
+        measured: `${reads.stale} of ${formatCount(reads.reads)}${reads.example === null ? "" : ` (${reads.example})`}; ${formatCount(reads.refused)} rejected`,
         holds: reads.stale === 0 && reads.reads > 0 && reads.written > 0,
       },
       outcomes(report),
@@ -114,9 +114,9 @@ export async function breakNetwork(stage: Stage, network: Network): Promise<read
 interface Round {
   readonly shape: Shape;
   readonly cutAt: number;
-  /** Until all nodes agreed on a leader again, after the healing. */
+  /** Time from healing until all nodes agree on a leader. */
   readonly agreedMs: number;
-  /** Terms that passed from the cut to that moment. */
+  /** Terms that passed between the cut and that agreement. */
   readonly terms: number;
 }
 
@@ -159,5 +159,5 @@ function termsCheck(rounds: readonly Round[]): Check {
 
 function outcomes({ writer, refused, unknown }: { writer: Uint32Array; refused: number; unknown: number }): Check {
   const measured = `${formatCount(writer.length)} / ${refused} / ${unknown}`;
-  return { what: "acknowledged / refused / unknown", wanted: "", measured, holds: true };
+  return { what: "acknowledged / rejected / unknown", wanted: "", measured, holds: true };
 }

@@ -1,6 +1,6 @@
 /**
  * @module
- * Experiment: clients repeat every write that was not answered, while one leader after the other is killed.
+ * Experiment: clients retry every write that gets no response, while leaders are killed repeatedly.
  */
 
 import { sleep } from "../../../src/base/async/timer.ts";
@@ -24,7 +24,7 @@ export const exactlyOnce: Experiment = {
     "A write under an Idempotency-Key or in a session that is sent again, however often and wherever, is applied once.",
   does:
     `Three nodes; ${kinds.length * countersEach * clientsPerCounter} clients count up by plain puts, compare-and-set and transactions for ` +
-    `${defaultSeconds} s, with time-outs of milliseconds, half of them by keys and half in sessions, and repeat at another node what was not answered; kill -9 of the leader every ` +
+    `${defaultSeconds} s, with time-outs of milliseconds, half of them by keys and half in sessions, and retry on another node without a response; kill -9 of the leader every ` +
     `${killEveryMs / 1_000} s; then every counter is read on each node.`,
   async run(stage: Stage, { seconds = defaultSeconds }: RunOptions) {
     const nodes = await stage.cluster(3);
@@ -49,7 +49,7 @@ export const exactlyOnce: Experiment = {
   },
 };
 
-/** It is started again at once; resolves at `until`, or when it is ready, whichever is later. */
+/** Kills and restarts the leader. Resolves at `until` or when the node is ready, whichever is later. */
 async function killLeader(nodes: readonly StagedNode[], until: number): Promise<void> {
   const leader = await leaderOf(nodes);
   await leader.kill();
@@ -63,7 +63,7 @@ function workChecks({ counts }: KeyedClients, kills: number, seconds: number): r
     check("leaders killed", `>= ${killsMin}`, String(kills), kills >= killsMin),
     check("requests sent", "", formatCount(counts.sent), true),
     check(
-      "sent again because nobody knew what had become of it",
+      "retried after an unknown outcome",
       `>= ${repeatedMin}`,
       formatCount(counts.repeatedUnknown),
       counts.repeatedUnknown >= repeatedMin,
@@ -74,9 +74,9 @@ function workChecks({ counts }: KeyedClients, kills: number, seconds: number): r
       formatCount(counts.repeatedInSession),
       counts.repeatedInSession >= repeatedMin / 4,
     ),
-    check("sent again because it was refused", "", formatCount(counts.repeatedRefused), true),
+    check("retried after a rejection", "", formatCount(counts.repeatedRefused), true),
     check("conditions that failed", "", formatCount(counts.conflicts), true),
-    check("answers that nothing explains", "0", counts.odd ?? "0", counts.odd === null),
+    check("unexpected responses", "0", counts.odd ?? "0", counts.odd === null),
   ];
 }
 
@@ -102,7 +102,7 @@ async function counterChecks(nodes: readonly StagedNode[], counters: readonly Co
   return checks;
 }
 
-/** How often it was counted up: by its version, and, where the value counts too, by that. */
+/** Independent counts of a counter's increments: its version, and its value or its twin's version. */
 async function countsOf(node: StagedNode, kind: Counter["kind"], key: string): Promise<readonly number[]> {
   const { version, value } = await recordOf(node, key);
   if (kind === "compareAndSet") return [version, Number(value)];

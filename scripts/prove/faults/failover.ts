@@ -55,7 +55,7 @@ async function killLeaders(nodes: readonly StagedNode[], load: Load): Promise<re
     withinMs("writes again, longest", resumeMsMax, Math.max(...gaps)),
     { what: "each", wanted: "", measured: gaps.map(formatMs).join(", "), holds: true },
     withinMs("killed node caught up after its restart, longest", giveUpMs, Math.max(...caughtUpMs)),
-    check("acknowledged / refused / unknown", "", `${written} / ${report.refused} / ${report.unknown}`, true),
+    check("acknowledged / rejected / unknown", "", `${written} / ${report.refused} / ${report.unknown}`, true),
     ...lossChecks(
       verdicts,
       nodes.map((node) => node.id),
@@ -63,7 +63,7 @@ async function killLeaders(nodes: readonly StagedNode[], load: Load): Promise<re
   ];
 }
 
-/** From its start until it has applied what the cluster had committed at that moment; Infinity when it does not. */
+/** Time from the restart until the node has applied what was committed then; Infinity on timeout. */
 async function restartAndCatchUp(killed: StagedNode, nodes: readonly StagedNode[]): Promise<number> {
   const startedAt = now();
   const views = await Promise.all(nodes.filter((node) => node !== killed).map((node) => node.status()));

@@ -1,6 +1,7 @@
 /**
  * @module
- * Faults of real processes, one after the other and every kind in turn: kill -9 and a new start, pauses, partitions.
+ * Injects faults into real processes, one at a time and cycling through all kinds: kill -9 with restart, pauses,
+ * partitions.
  */
 
 import { sleep } from "../../../src/base/async/timer.ts";
@@ -11,18 +12,18 @@ import type { Healing, PeerNetwork } from "./peer-network.ts";
 
 interface Fault {
   readonly name: string;
-  /** Whether those that are left can be expected to go on. */
+  /** Whether a majority can still make progress. */
   readonly leavesMajority: boolean;
-  /** How long it lasts, from and to. */
+  /** The minimum and maximum duration. */
   readonly lastsMs: readonly [number, number];
   begin(): Promise<void> | void;
   end(): Promise<void> | void;
 }
 
-/** One that was, and when, on the clock of `performance.now()`. */
+/** An injected fault, with times from `performance.now()`. */
 export interface Injected extends Pick<Fault, "name" | "leavesMajority"> {
   readonly beganAt: number;
-  /** Killed nodes are ready again. */
+  /** Killed nodes are ready again by this time. */
   readonly endedAt: number;
 }
 
@@ -31,7 +32,7 @@ const killedMs = [200, 1_500] as const;
 const pausedMs = [500, 3_000] as const;
 const partitionedMs = [1_000, 2_500] as const;
 
-/** Gives them in their order. Throws when no leader comes back after one within 15 s. */
+/** Returns the faults in order. Throws if there is no leader within 15 s after one. */
 export async function injectFaults(
   nodes: readonly StagedNode[],
   network: PeerNetwork,
@@ -120,8 +121,8 @@ export interface Resumption {
 }
 
 /**
- * The times until a write is acknowledged that was sent after a moment. That is the beginning of a fault that leaves a
- * majority, and the end of any other fault. `faults` are all that were injected, in order.
+ * For each fault, the time until a new write is acknowledged. It counts from the start of a fault that leaves a
+ * majority, and from the end of any other. `faults` lists all injected faults in order.
  */
 export function resumptionsOf(recorded: readonly Recorded[], faults: readonly Injected[]): readonly Resumption[] {
   const writes = recorded.filter((operation) => operation.do !== "get" && operation.outcome === "ok");

@@ -1,8 +1,8 @@
 /**
  * @module
- * Experiment: the directory of one node after the other is damaged, under load, by what disks and people do to one.
+ * Experiment: damages one node's directory after another under load, as disks and operators do.
  *
- * `npm run torture` does the same and much more.
+ * `npm run torture` covers more kinds of damage.
  */
 
 import type { Stage } from "../../stage/stage.ts";

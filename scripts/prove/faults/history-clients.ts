@@ -1,7 +1,7 @@
 /**
  * @module
- * Clients that read and write a few keys on random nodes as fast as they are answered. They record the outcome of each
- * operation, which gives the history for the checker.
+ * Clients that read and write a few keys on random nodes in a closed loop. They record each operation's outcome for the
+ * checker.
  */
 
 import { sleep } from "../../../src/base/async/timer.ts";
@@ -13,20 +13,20 @@ import type { Value } from "../../history/operation.ts";
 
 export interface ClientsOptions {
   readonly nodes: readonly { readonly id: string; readonly url: string }[];
-  /** Each has one key at a time. */
+  /** The number of client groups. Each works on one key at a time. */
   readonly lanes: number;
   readonly clientsPerLane: number;
   readonly prefix: string;
 }
 
-/** A key is left for the next one after so many operations, or so many of unknown outcome: both cost the checker. */
+/** A lane moves to a new key after this many operations, or `unknownPerKey` unknown outcomes. Both slow the checker. */
 const operationsPerKey = 200;
 const unknownPerKey = 24;
 
-/** The node gives up first, and says so. */
+/** Shorter than the client's timeout, so that the node reports the timeout. */
 const nodeTimeoutMs = 1_000;
 const callTimeoutMs = 1_500;
-/** So long a node that did not answer is asked less. */
+/** How long a node is avoided after a failed request. */
 const avoidMs = 2_000;
 const failurePauseMs = 50;
 
@@ -75,13 +75,13 @@ export class HistoryClients {
     this.#running.catch(() => undefined);
   }
 
-  /** Resolves when everything that was under way has ended. Rejects when a node has answered what no client expects. */
+  /** Resolves when all requests in flight have ended. Rejects if a node sent an unexpected response. */
   async stop(): Promise<void> {
     this.#stopping = true;
     await this.#running;
   }
 
-  /** One more read of every key, on random nodes; for the end, when all is well again. */
+  /** Reads every key once more on random nodes. Call it after the last fault. */
   async readAll(): Promise<void> {
     const keys = new Set(this.recorded.map(({ key }) => key));
     for (const key of keys) await this.#perform("last", { key, do: "get" });
@@ -101,7 +101,7 @@ export class HistoryClients {
     }
   }
 
-  /** Two of five read, one puts, and the others change what they have read last, if it was of this key. */
+  /** 40 % gets and 10 % deletes. 30 % are compare-and-sets if the client last read this key, and the rest are puts. */
   #nextAsk(lane: Lane, seen: Seen | null): Ask {
     if (lane.operations >= operationsPerKey || lane.unknown >= unknownPerKey) {
       lane.keys += 1;
@@ -152,7 +152,7 @@ export class HistoryClients {
     return { ended, etag };
   }
 
-  /** Any, but seldom one that has just not answered. */
+  /** A random node, but rarely one that has just failed. */
   #pickNode(): ClientsOptions["nodes"][number] {
     const { nodes } = this.#options;
     const now = performance.now();
@@ -164,7 +164,7 @@ export class HistoryClients {
   }
 }
 
-/** Throws for an answer that no request of these can have. */
+/** Throws for an unexpected response. */
 function endOf(ask: Ask, answer: Answer): Ended {
   const revision = numberIn(answer, "balsa-revision");
   const modRevision = numberIn(answer, "etag");
@@ -179,7 +179,7 @@ function endOf(ask: Ask, answer: Answer): Ended {
   const { code, outcome, message } = errorOf(answer);
   if (ask.do === "get" && code === "KEY_NOT_FOUND") return { ...at, value: null };
   if (ask.do === "compareAndSet" && code === "PRECONDITION_FAILED") return { ...at, answer: false };
-  if (answer.status < 500) throw new Error(`${ask.do} was answered ${answer.status} ${code}: ${message}`);
+  if (answer.status < 500) throw new Error(`${ask.do} returned ${answer.status} ${code}: ${message}`);
   return { outcome: outcome === "not-applied" ? "failed" : "unknown" };
 }
 

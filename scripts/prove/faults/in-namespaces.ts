@@ -1,6 +1,6 @@
 /**
  * @module
- * The process that has a network of its own: breaks it, and sends what that showed to its parent.
+ * The child process with its own network namespace. Runs the partitions and sends the results to its parent.
  */
 
 import { Stage } from "../../stage/stage.ts";

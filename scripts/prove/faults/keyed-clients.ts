@@ -1,7 +1,7 @@
 /**
  * @module
- * Clients that count up, and send everything that was not answered again under the same name, at another node, until it is
- * answered. Names are keys, or numbers in a session that the clients of a counter share.
+ * Clients that increment counters, and retry each write on another node with the same request id until it gets a
+ * response. A request id is an idempotency key, or a sequence number in a session that a counter's clients share.
  */
 
 import { randomInt, randomUUID } from "node:crypto";
@@ -10,30 +10,30 @@ import { sleep } from "../../../src/base/async/timer.ts";
 import { WriteSession } from "../../../src/client/call/write-names.ts";
 import { type CallAnswer, call } from "../../stage/http-call.ts";
 
-/** What a client does to its counter; each says in its own way how often it was done. */
+/** The operation that increments a counter. */
 export type CounterKind = "put" | "compareAndSet" | "transaction";
 
 export interface Counter {
   readonly kind: CounterKind;
   readonly key: string;
-  /** How its writes are named. */
+  /** The kind of request id that its writes use. */
   readonly names: "keys" | "session";
   /** Increments that were acknowledged. */
   acknowledged: number;
 }
 
 export interface KeyedCounts {
-  /** Requests that were sent, the first of each operation among them. */
+  /** All requests, including first attempts. */
   sent: number;
-  /** Sent again after a time-out, a lost connection, or an answer of unknown outcome. */
+  /** Retries after a timeout, a lost connection, or an error of unknown outcome. */
   repeatedUnknown: number;
-  /** Those of them that had a number in a session. */
+  /** The part of `repeatedUnknown` that used a session. */
   repeatedInSession: number;
-  /** Sent again after an answer that said that nothing was applied. */
+  /** Retries of writes that were certainly not applied. */
   repeatedRefused: number;
-  /** Conditions that failed: somebody else was first. */
+  /** Conditions that failed because another client wrote first. */
   conflicts: number;
-  /** Answers that no client of these should get; null when there was none. */
+  /** The first unexpected response; null if there was none. */
   odd: string | null;
 }
 
@@ -45,7 +45,7 @@ interface Ask {
 }
 
 const callTimeoutMs = 8_000;
-/** Of a write: so short that many end while the command is under way. */
+/** Write timeouts are short, so that many expire while the command is in flight. */
 const timeoutMsMin = 4;
 const timeoutMsMax = 250;
 const repeatPauseMs = 20;
@@ -54,7 +54,7 @@ const repeatPauseMs = 20;
 export interface WriteName {
   /** The header fields of each attempt. */
   readonly fields: () => Readonly<Record<string, string>>;
-  /** Called when the write is not sent again. */
+  /** Called once the write will not be retried. */
   readonly settle: () => void;
 }
 
@@ -65,7 +65,7 @@ function nameByKey(): Promise<WriteName> {
   return Promise.resolve({ fields: () => ({ "idempotency-key": key }), settle: () => undefined });
 }
 
-/** Numbers the writes of one session; `open` gives its id, and is called once. */
+/** Numbers the writes of one session. `open` returns the session's id, and is called once. */
 export function numberIn(open: () => Promise<string>): NameWrite {
   let opening: Promise<WriteSession> | undefined;
   return async () => {
@@ -94,7 +94,7 @@ export class KeyedClients {
   readonly #running: readonly Promise<void>[];
   #stopping = false;
 
-  /** `clientsPerCounter` race for each of them. */
+  /** `clientsPerCounter` clients compete for each counter. */
   constructor(urls: readonly string[], counters: readonly Omit<Counter, "acknowledged">[], clientsPerCounter: number) {
     this.#urls = urls;
     this.counters = counters.map((counter) => ({ ...counter, acknowledged: 0 }));
@@ -104,7 +104,7 @@ export class KeyedClients {
     });
   }
 
-  /** Resolves when every operation that was begun has been answered. */
+  /** Resolves when every started operation has a response. */
   async stop(): Promise<void> {
     this.#stopping = true;
     await Promise.all(this.#running);
@@ -138,7 +138,7 @@ export class KeyedClients {
     }
   }
 
-  /** Sends it, as often as it takes, until it is known what became of it. */
+  /** Retries the write until its outcome is known. */
   async #settle(ask: Ask, nameWrite: NameWrite): Promise<CallAnswer> {
     const name = await nameWrite();
     const answer = await this.#repeat(ask, name);
@@ -162,13 +162,13 @@ export class KeyedClients {
         return answer;
       }
       const refused = answer === "refused" || (typeof answer === "object" && answer.body.includes('"not-applied"'));
-      this.counts[refused ? "repeatedRefused" : "repeatedUnknown"] += 1;
+      this.counts[refused ? "repeatedRejected" : "repeatedUnknown"] += 1;
       if (!refused && "balsa-session" in name.fields()) this.counts.repeatedInSession += 1;
       await sleep(refused ? repeatPauseMs : 0);
     }
   }
 
-  /** Nodes that were just started have none until all of them are known to know sessions. */
+  /** Retries, because a new cluster offers sessions only once all members are known to support them. */
   async #openSession(): Promise<string> {
     for (let at = randomInt(this.#urls.length); ; at += 1) {
       const url = `${this.#urls[at % this.#urls.length]}/session`;

@@ -1,6 +1,6 @@
 /**
  * @module
- * Experiment: what clients see of three and of five nodes under faults could have been seen of one register a key.
+ * Experiment: the histories of three and of five nodes under faults are linearizable, with each key as a register.
  */
 
 import { mkdtempSync, writeFileSync } from "node:fs";
@@ -61,7 +61,7 @@ async function underFaults(stage: Stage, size: number, { forMs, path }: Run): Pr
     await clients.readAll();
   } finally {
     await clients.stop();
-    // Also when the nodes have failed: what was seen until then is worth a look.
+    // Write the history even if the nodes failed: it helps with debugging.
     writeFileSync(path, writeJsonLines(clients.recorded));
     process.stdout.write(
       `  ${size} nodes, ${formatMs(performance.now() - startedAt)}: the history is in ${path} (npm run check-history -- ${path})\n`,
@@ -69,7 +69,7 @@ async function underFaults(stage: Stage, size: number, { forMs, path }: Run): Pr
   }
   await Promise.all(nodes.map((node) => node.kill()));
   await network.close();
-  stage.say("judging the history");
+  stage.say("checking the history");
   return checksOf(`${size} nodes`, clients.recorded, injected);
 }
 
@@ -85,7 +85,7 @@ function checksOf(name: string, recorded: readonly Recorded[], injected: readonl
   return [
     { what: `${name}: operations`, wanted: "every kind", measured: kindsOf(recorded), holds: hasEveryKind(recorded) },
     {
-      what: `${name}: answered / failed / unknown`,
+      what: `${name}: ok / failed / unknown`,
       wanted: "",
       measured: ["ok", "failed", "unknown"].map((outcome) => formatCount(countOf(recorded, outcome))).join(" / "),
       holds: true,
@@ -117,7 +117,7 @@ function kindsOf(recorded: readonly Recorded[]): string {
   return counts.join(", ");
 }
 
-/** Also of each kind of answer: a history without refused compareAndSets would prove little about them. */
+/** Also requires every kind of result: a history without failed compareAndSets would prove little about them. */
 function hasEveryKind(recorded: readonly Recorded[]): boolean {
   const seen = new Set(
     recorded.filter(({ outcome }) => outcome === "ok").map((operation) => `${operation.do} ${operation.answer ?? ""}`),
@@ -146,7 +146,7 @@ function slowest(resumptions: readonly Resumption[]): string {
   return texts.length === 0 ? "none" : texts.join(", ");
 }
 
-/** Between two acknowledgements of writes, whichever key and client. */
+/** The longest time between two acknowledged writes, over all keys and clients. */
 function longestGap(recorded: readonly Recorded[]): number {
   const acknowledged = recorded
     .filter((operation) => operation.do !== "get" && operation.outcome === "ok")

@@ -16,7 +16,7 @@ const writers = 32;
 const gapMsMax = 3_000;
 const settleMs = 1_500;
 const memberMsMax = 30_000;
-/** Nobody listens there. */
+/** Nothing listens on these addresses. */
 const deadAddress = { id: "dead", httpAddr: "127.0.0.1:1", raftAddr: "127.0.0.1:2" };
 
 export const membership: Experiment = {
@@ -40,7 +40,7 @@ export const membership: Experiment = {
   },
 };
 
-/** What is done one after the other, and what each step showed. */
+/** Runs the steps of the experiment and collects their checks. */
 class Course {
   readonly #load: Load;
   readonly #checks: Check[] = [];
@@ -73,13 +73,13 @@ class Course {
       holds: gap.ms <= gapMsMax,
     });
     const written = formatCount(report.writer.length);
-    this.#note("acknowledged / refused / unknown", `${written} / ${report.refused} / ${report.unknown}`);
+    this.#note("acknowledged / rejected / unknown", `${written} / ${report.refused} / ${report.unknown}`);
     const ids = this.#members.map(({ id }) => id);
     this.#checks.push(...lossChecks(await verifyOn(this.#members, this.#load.prefix, report), ids));
     return this.#checks;
   }
 
-  /** One after the other, but for the third and fourth, which join at once, each through another member. */
+  /** Nodes join one at a time, except the third and fourth, which join concurrently through different members. */
   async #grow([first, second, third, fourth, fifth]: readonly StagedNode[]): Promise<void> {
     if (!first || !second || !third || !fourth || !fifth) throw new Error("five nodes were placed");
     await sleep(settleMs);
@@ -103,7 +103,7 @@ class Course {
     this.#check("and is removed", "200", await post(`${door.url}/remove`, { id: deadAddress.id }));
   }
 
-  /** Asked of a follower. The node is ended only after it was answered, as an operator would. */
+  /** Sends the removal to a follower, and stops the node only after the response, as an operator would. */
   async #removeLeader(which: string): Promise<void> {
     await sleep(settleMs);
     const leader = await leaderOf(this.#members);
@@ -112,30 +112,30 @@ class Course {
     const startedAt = now();
     this.#step(`the leader is removed, ${which} time`);
     this.#check(`the leader is removed, ${which} time`, "200", await post(`${door.url}/remove`, { id: leader.id }));
-    this.#note("answered after", formatMs(now() - startedAt));
+    this.#note("responded after", formatMs(now() - startedAt));
     this.#members = others;
     this.#step("the removed leader is ended");
     await leader.stop();
   }
 
-  /** A follower's machine is gone with its disk: its successor, told not to heal, is refused until one command is run. */
+  /** A follower loses its disk. With `--no-heal`, its replacement is rejected until `balsa member replace` is run. */
   async #replaceMachine(): Promise<void> {
     await sleep(settleMs);
     const leader = await leaderOf(this.#members);
     const lost = this.#members.find((node) => node !== leader);
-    if (lost === undefined) throw new Error("nobody follows");
+    if (lost === undefined) throw new Error("there is no follower");
     this.#step("a machine is lost");
     await lost.kill();
     rmSync(lost.data, { recursive: true, force: true });
     const refusal = await lost.start(["--join", leader.url, "--no-heal"]).then(
-      () => "it was taken in",
+      () => "it was accepted",
       (cause: Error) => cause.message,
     );
     const command = /balsa (member replace [^"\\]+)/.exec(refusal)?.[1];
     this.#check(
       "a wiped directory under a known id",
-      "refused with the words",
-      command === undefined ? refusal : "refused with the words",
+      "rejected with advice",
+      command === undefined ? refusal : "rejected with advice",
     );
     this.#step("it is replaced");
     const args = (command ?? `member replace ${lost.id}`).trim().split(" ");

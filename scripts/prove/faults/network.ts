@@ -12,7 +12,7 @@ export interface Network {
   readonly how: string;
   /** `count` nodes of one cluster on this network, all ready. */
   cluster(stage: Stage, count: number): Promise<readonly StagedNode[]>;
-  /** In force when it returns. Everything else passes. */
+  /** Cuts these links before it returns, and restores all others. */
   cut(links: readonly Direction[]): void;
   heal(): void;
   close(): Promise<void>;
@@ -50,12 +50,12 @@ export class ProxyNetwork implements Network {
 }
 
 const subnet = "10.99.0";
-/** Each node has a network of its own, so all may have the same. */
+/** Each node has its own network namespace, so all can use the same ports. */
 const [httpPort, raftPort] = [8_080, 9_090];
 
 /**
- * A namespace a node, all on one bridge; a cut link drops the packets of one at the other's door. Everything is made
- * inside the calling process's own namespaces, for which see `in-namespaces.ts`, and is gone with them.
+ * One namespace per node, all on one bridge. A cut link drops the sender's packets in the receiver's input chain.
+ * Everything is created inside the calling process's namespaces (see `in-namespaces.ts`), and disappears with them.
  */
 export class NamespaceNetwork implements Network {
   readonly how = "network namespaces and nftables";
@@ -111,6 +111,6 @@ export function canMakeNamespaces(): boolean {
     runSync("unshare", "--net", "--mount", "sh", "-c", probe);
     return true;
   } catch {
-    return false; // Not root, or one of the tools is missing: proxies do as well.
+    return false; // Not root, or a tool is missing. The caller falls back to proxies.
   }
 }

@@ -1,6 +1,6 @@
 /**
  * @module
- * Shapes of partitions: which directions between nodes are cut.
+ * Partition patterns: which directions between nodes are cut.
  */
 
 import type { Direction } from "./peer-network.ts";
@@ -10,7 +10,7 @@ export interface Partition {
   readonly cut: readonly Direction[];
 }
 
-/** Every shape that these nodes can have, drawn for this leader; `pick` draws one of a list. */
+/** Every partition pattern for these nodes and this leader. `pick` chooses a random element. */
 export function partitionsOf(
   ids: readonly string[],
   leader: string,
@@ -29,13 +29,13 @@ export function partitionsOf(
         ids.filter((id) => id !== follower),
       ),
     },
-    { name: "leader is not heard", cut: oneWay([leader], others) },
-    { name: "leader does not hear", cut: oneWay(others, [leader]) },
+    { name: "leader cannot send", cut: oneWay([leader], others) },
+    { name: "leader cannot receive", cut: oneWay(others, [leader]) },
     { name: "minority apart", cut: bothWays(minority, majority) },
     { name: "one link cut", cut: bothWays([leader], [follower]) },
     { name: "all in a chain", cut: chain(shuffled(ids, pick)) },
     {
-      name: "nobody hears anybody",
+      name: "all links cut",
       cut: ids.flatMap((id) =>
         oneWay(
           [id],
@@ -46,7 +46,7 @@ export function partitionsOf(
   ];
 }
 
-/** Whether some majority of the nodes hears each other in full, so that it can be expected to go on. */
+/** Whether some majority is still fully connected, so that it can make progress. */
 export function leavesMajority(ids: readonly string[], cut: readonly Direction[]): boolean {
   const deaf = new Set(cut.flatMap(({ from, to }) => [`${from} ${to}`, `${to} ${from}`]));
   const grow = (group: readonly string[], rest: readonly string[]): boolean =>
@@ -65,7 +65,7 @@ function bothWays(some: readonly string[], others: readonly string[]): readonly 
   return [...oneWay(some, others), ...oneWay(others, some)];
 }
 
-/** Only neighbours talk. */
+/** Only neighbours stay connected. */
 function chain(ids: readonly string[]): readonly Direction[] {
   return ids.flatMap((from, at) =>
     oneWay(

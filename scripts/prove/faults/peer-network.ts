@@ -1,10 +1,10 @@
 /**
  * @module
- * The network between nodes, as far as a TCP proxy before each raft port can play it: any direction of any pair can
- * be cut. A cut loses nothing by itself: what was under way arrives when it heals, or its connection is reset.
+ * Simulates the network between nodes with a TCP proxy in front of each raft port. Any direction of any pair can be
+ * cut. A cut drops no data: bytes in flight arrive after healing, or their connection is reset.
  *
- * Each node dials each other for what it has to say, so a connection is a direction; its first frame, the hello, says
- * who dials.
+ * Each node dials its peers to send, so a connection is one direction. Its first frame, the handshake, identifies the
+ * sender.
  */
 
 import { decodeUntrusted } from "../../../src/base/cbor/codec.ts";
@@ -15,7 +15,7 @@ export interface Direction {
   readonly to: string;
 }
 
-/** What becomes of the connections that were cut. */
+/** What happens to cut connections when the network heals. */
 export type Healing = "resume" | "reset";
 
 const helloBytesMax = 4_096;
@@ -27,14 +27,14 @@ export class PeerNetwork {
   readonly #connections = new Map<ProxyConnection, string>();
   #cut: ReadonlySet<string> = new Set();
 
-  /** Resolves with the port at which the peers of node `to` reach it. */
+  /** Starts a proxy for node `to`, and resolves with the port that its peers must dial. */
   async before(to: string, targetPort: number): Promise<number> {
     const proxy = await FaultProxy.listen({ onConnection: (connection) => this.#identify(connection, to) }, targetPort);
     this.#proxies.push(proxy);
     return proxy.port;
   }
 
-  /** From now on nothing passes in these directions, and in all others everything. */
+  /** Blocks these directions and opens all others. */
   cut(directions: readonly Direction[]): void {
     this.#cut = new Set(directions.map(nameOf));
     for (const [connection, direction] of this.#connections) {
@@ -72,7 +72,7 @@ export class PeerNetwork {
   }
 }
 
-/** Who says hello: a frame of four bytes of length and a CBOR list, the dialer its fourth item. */
+/** The sender's id. A handshake is a four-byte length and a CBOR array, whose fourth item is that id. */
 function dialerOf(heard: Buffer): string {
   if (heard.length < 4) return "unknown yet";
   const length = heard.readUInt32BE(0);
@@ -82,7 +82,7 @@ function dialerOf(heard: Buffer): string {
     const hello = decodeUntrusted(heard.subarray(4, 4 + length), helloLimits);
     return Array.isArray(hello) && typeof hello[3] === "string" ? hello[3] : "nobody";
   } catch {
-    return "nobody"; // Not a hello: there is nobody to pass on.
+    return "nobody"; // Not a handshake.
   }
 }
 

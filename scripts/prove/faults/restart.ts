@@ -1,6 +1,6 @@
 /**
  * @module
- * Experiment: all nodes are killed at once under load and started again; then the same with a node that is alone.
+ * Experiment: kills all nodes at once under load and restarts them, then does the same with a single node.
  */
 
 import { sleep } from "../../../src/base/async/timer.ts";
@@ -32,7 +32,7 @@ async function killAll(nodes: readonly StagedNode[], name: string): Promise<read
   const load = new Load({ urls: nodes.map((node) => node.url), writers, readers: 0, prefix: name });
   try {
     await sleep(loadMs);
-    // The load goes on: its writes are cut off in the middle.
+    // The load continues, so writes are interrupted in flight.
     await Promise.all(nodes.map((node) => node.kill()));
     const startedAt = now();
     await Promise.all(nodes.map((node) => node.start()));
@@ -57,5 +57,5 @@ async function killAll(nodes: readonly StagedNode[], name: string): Promise<read
 
 function outcomes(name: string, { writer, refused, unknown }: LoadReport): Check {
   const measured = `${formatCount(writer.length)} / ${refused} / ${unknown}`;
-  return { what: `${name}: acknowledged / refused / unknown`, wanted: "", measured, holds: true };
+  return { what: `${name}: acknowledged / rejected / unknown`, wanted: "", measured, holds: true };
 }

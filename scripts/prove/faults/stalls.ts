@@ -1,6 +1,6 @@
 /**
  * @module
- * Experiment: parts of nodes stand still, and whole nodes do, while the others go on.
+ * Experiment: stalls single actors and pauses entire nodes, while the rest keeps running.
  */
 
 import { sleep } from "../../../src/base/async/timer.ts";
@@ -22,9 +22,9 @@ const pauseMsMax = 10_000;
 export const stalls: Experiment = {
   name: "stalls",
   claim:
-    "A leader whose disk hangs gives up leadership within 3 s. A paused node gives no stale answer and disturbs no leader.",
+    "A leader whose disk hangs gives up leadership within 3 s. A paused node serves no stale read and disturbs no leader.",
   does:
-    `Three nodes under load; the leader's log stands still for ${formatMs(stallMs)}, then its store; then the logs of all for ` +
+    `Three nodes under load; the leader's log stalls for ${formatMs(stallMs)}, then its store; then the logs of all for ` +
     `${formatMs(sharedStallMs)}; then ${pauses} times SIGSTOP of the leader or a follower for ${formatMs(pauseMsMin)} to ${formatMs(pauseMsMax)}, ` +
     "with linearizable reads on every node all the while; then every acknowledged write is read on each node by itself.",
   async run(stage: Stage) {
@@ -65,7 +65,7 @@ async function standStill(nodes: readonly StagedNode[], load: Load): Promise<rea
       holds: reads.stale === 0 && reads.reads > 0 && reads.written > 0,
     },
     {
-      what: "acknowledged / refused / unknown",
+      what: "acknowledged / rejected / unknown",
       wanted: "",
       measured: `${formatCount(report.writer.length)} / ${report.refused} / ${report.unknown}`,
       holds: true,
@@ -81,7 +81,7 @@ async function stallLeader(nodes: readonly StagedNode[], actor: "log" | "store")
   const leader = await leaderOf(nodes);
   const others = nodes.filter((node) => node !== leader);
   const stalledAt = now();
-  leader.say(`the leader's ${actor} stands still`);
+  leader.say(`the leader's ${actor} stalls`);
   leader.process.stall(actor, stallMs);
   const moved = await until(giveUpMs, async () => {
     const views = await Promise.all(others.map((node) => node.status()));
@@ -90,8 +90,8 @@ async function stallLeader(nodes: readonly StagedNode[], actor: "log" | "store")
   await sleep(Math.max(0, stallMs - (now() - stalledAt)));
   const caughtUp = await caughtUpWith(leader, others);
   return [
-    withinMs(`the leader's ${actor} stands still: another leads after`, moveMsMax, moved ?? Number.POSITIVE_INFINITY),
-    withinMs(`the leader's ${actor} goes on: it has caught up after`, giveUpMs, caughtUp),
+    withinMs(`the leader's ${actor} stalls: another leads after`, moveMsMax, moved ?? Number.POSITIVE_INFINITY),
+    withinMs(`the leader's ${actor} resumes: it has caught up after`, giveUpMs, caughtUp),
   ];
 }
 
@@ -99,14 +99,14 @@ async function stallAllLogs(nodes: readonly StagedNode[], load: Load): Promise<r
   await leaderOf(nodes);
   const before = await newestTerm(nodes);
   const stalledAt = now();
-  nodes[0]?.say("all logs stand still");
+  nodes[0]?.say("all logs stall");
   for (const node of nodes) node.process.stall("log", sharedStallMs);
   await sleep(sharedStallMs);
   const resumed = await load.writesAfter(stalledAt + sharedStallMs, giveUpMs);
   await leaderOf(nodes);
   const terms = (await newestTerm(nodes)) - before;
   return [
-    { what: "all logs stand still: terms that it took", wanted: "<= 1", measured: String(terms), holds: terms <= 1 },
+    { what: "all logs stall: terms that it took", wanted: "<= 1", measured: String(terms), holds: terms <= 1 },
     check("all logs go on: writes are acknowledged", "yes", resumed ? "yes" : "no", resumed),
   ];
 }
@@ -116,17 +116,19 @@ interface Paused {
   readonly milliseconds: number;
   readonly at: number;
   readonly wokenAt: number;
-  /** That passed until all agreed on a leader again. */
+  /** Terms that passed until all nodes agreed on a leader again. */
   readonly terms: number;
   readonly agreedMs: number;
 }
 
-/** By turns the leader and a follower; lengths spread evenly over the logarithm, long and short ones mixed. */
+/**
+ * Pauses the leader and a follower alternately. Durations are spread logarithmically, with long and short ones mixed.
+ */
 async function pauseOne(nodes: readonly StagedNode[], time: number): Promise<Paused> {
   const leader = await leaderOf(nodes);
   const ofLeader = time % 2 === 0;
   const node = ofLeader ? leader : nodes.find((other) => other !== leader);
-  if (node === undefined) throw new Error("nobody follows");
+  if (node === undefined) throw new Error("there is no follower");
   const share = ((time * 7) % pauses) / (pauses - 1);
   const milliseconds = pauseMsMin * (pauseMsMax / pauseMsMin) ** share;
   const before = await newestTerm(nodes);
@@ -171,7 +173,7 @@ function pauseChecks(paused: readonly Paused[], report: LoadReport): readonly Ch
   ];
 }
 
-/** Until it has applied what the others had committed when asked. */
+/** Time until the node has applied what the others had committed at the call. */
 async function caughtUpWith(node: StagedNode, others: readonly StagedNode[]): Promise<number> {
   const startedAt = now();
   const views = await Promise.all(others.map((other) => other.status()));

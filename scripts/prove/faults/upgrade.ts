@@ -14,7 +14,7 @@ import { leaderOf, type Stage, type StagedNode, until } from "../../stage/stage.
 import { formatCount } from "../../stage/table.ts";
 import { type Check, check, type Experiment, lossChecks, withinMs } from "../experiment.ts";
 
-/** Every release whose nodes work beside today's (docs/formats.md). */
+/** Every release whose nodes can share a cluster with this build (docs/formats.md). */
 const releases = ["2e3d62e", "dbe1cd9"];
 const writers = 16;
 const gapMsMax = 5_000;
@@ -60,9 +60,9 @@ async function upgradeFrom(release: string, stage: Stage): Promise<readonly Chec
       ledCheck(led, nodes.length),
       {
         what: "the old build on an upgraded directory",
-        wanted: "refuses its format",
+        wanted: "rejects its format",
         measured: refusal,
-        holds: /has format version \d+, this node reads \d+|has formats of level \d+, and this release reads/.test(
+        holds: /has format version \d+, this node reads \d+|has (?:formats of level|cluster version) \d+, and this release reads/.test(
           refusal,
         ),
       },
@@ -85,7 +85,7 @@ async function startWith([first, ...others]: readonly StagedNode[], { binary }: 
   await Promise.all(others.map((node) => node.start(["--join", first.url], binary)));
 }
 
-/** What the old build says of a directory that today's has used; then that goes on there. */
+/** Starts the old build on an upgraded directory and returns its error. Then restarts the node with this build. */
 async function refusalBy(old: Build, [node]: readonly StagedNode[]): Promise<string> {
   if (node === undefined) return "there is no node";
   await node.stop();
@@ -98,7 +98,7 @@ async function refusalBy(old: Build, [node]: readonly StagedNode[]): Promise<str
   return said;
 }
 
-/** How many of the nodes led when they were asked to, and took a write then. */
+/** Transfers leadership to each node. Returns how many became leader and accepted a write. */
 async function leadInTurn(nodes: readonly StagedNode[]): Promise<number> {
   let led = 0;
   for (const node of nodes) {

@@ -1,6 +1,6 @@
 /**
  * @module
- * Experiment: cache groups over a slow origin, with a crowd at one missing key and an owner that stands still.
+ * Experiment: a cache group over a slow origin, with a stampede on one missing key and a frozen owner.
  */
 
 import { Worker } from "node:worker_threads";
@@ -24,13 +24,13 @@ const shareOfHello = 0.85;
 const crowd = 10_000;
 const crowdMsMax = 60_000;
 const keysWhileFrozen = 300;
-/** An owner is passed over after a second without a sign of life; the origin answers at once. */
+/** An owner is skipped after a second without a ping. The origin responds immediately. */
 const frozenMsMax = 2_000;
 
 export const cache: Experiment = {
   name: "cache",
   claim:
-    "A cached read costs little more than a bare HTTP answer, a missing key is loaded once, and no dead owner is waited for.",
+    "A cached read costs little more than a bare HTTP response, a missing key is loaded once, and no dead owner is waited for.",
   does:
     `Three nodes with a cache group over an HTTP server; a cached value under load in turn with a bare node:http server; ` +
     `${formatCount(crowd)} requests at once for one missing key; then SIGSTOP of a node that owns a third of the keys.`,
@@ -61,7 +61,7 @@ async function startNodes(stage: Stage, origin: string): Promise<readonly Staged
   return await stage.clusterAt(sites);
 }
 
-/** On all nodes when it resolves. */
+/** Resolves when all nodes have the group. */
 async function makeGroup(nodes: readonly StagedNode[], url: string): Promise<void> {
   const body = JSON.stringify({ timeout: "60s", source: { origin: { url } } });
   const made = await until(30_000, async () => {
@@ -83,7 +83,7 @@ async function countsOf(node: StagedNode): Promise<Counts | null> {
   return answer.status === 200 ? ((await answer.json()) as Counts) : null;
 }
 
-/** Each round of ours right beside one of the yardstick: machines change their speed from second to second. */
+/** Alternates with the baseline, because a machine's speed varies from second to second. */
 async function compareSpeed(stage: Stage, hello: Hello, nodes: readonly StagedNode[]): Promise<Check> {
   const tool = (await findWrk(stage.directory)) ?? autocannonTool;
   const plain = { method: "GET", query: "", keys: "none", body: "" } as const;
@@ -110,7 +110,7 @@ async function compareSpeed(stage: Stage, hello: Hello, nodes: readonly StagedNo
   };
 }
 
-/** The node that loads a key which nobody has asked for yet. */
+/** Finds the owner of an uncached key by checking which node loads it. */
 async function ownerOf(path: string, nodes: readonly StagedNode[]): Promise<StagedNode> {
   const before = await Promise.all(nodes.map(countsOf));
   const [first] = nodes;
@@ -120,7 +120,7 @@ async function ownerOf(path: string, nodes: readonly StagedNode[]): Promise<Stag
   return nodes.find((_, at) => (after[at]?.loads ?? 0) > (before[at]?.loads ?? 0)) ?? first;
 }
 
-/** The origin answers once all of them wait. */
+/** The origin holds its response until all requests are waiting. */
 async function askAtOnce(stage: Stage, origin: CachedOrigin, nodes: readonly StagedNode[]): Promise<readonly Check[]> {
   const [node] = nodes;
   if (node === undefined) return [];
@@ -147,7 +147,7 @@ async function askAtOnce(stage: Stage, origin: CachedOrigin, nodes: readonly Sta
       holds: loads === 1 && waiting === crowd,
     },
     {
-      what: "of these answered, all with the same value",
+      what: "of these succeeded, all with the same value",
       wanted: formatCount(crowd),
       measured: `${formatCount(report.answered)}${report.example === null ? "" : ` (${report.example})`}`,
       holds: report.answered === crowd && report.values === 1,
@@ -173,7 +173,7 @@ async function freezeOwner(nodes: readonly StagedNode[]): Promise<readonly Check
     const longestMs = Math.max(...tookMs);
     return [
       {
-        what: `longest of ${keysWhileFrozen} reads while an owner of a third of them stands still`,
+        what: `longest of ${keysWhileFrozen} reads while an owner of a third of them is frozen`,
         wanted: `<= ${formatMs(frozenMsMax)}, none failed`,
         measured: `${formatMs(longestMs)}, ${failed} failed`,
         holds: longestMs <= frozenMsMax && failed === 0 && passedOver > 0,

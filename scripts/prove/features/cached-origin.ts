@@ -1,17 +1,17 @@
 /**
  * @module
- * The slow source behind the caches of an experiment: it counts what it is asked, and answers when it is told to.
+ * The origin server for the cache experiment. It counts requests and can hold back its responses.
  */
 
 import { createServer, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 
 export class CachedOrigin {
-  /** How often it was asked, by path. */
+  /** The number of requests, by path. */
   readonly asked: Map<string, number> = new Map();
   readonly #server: Server;
   readonly #value: Buffer;
-  /** Answers that are held back; undefined while none are. */
+  /** Responses that are held back; undefined if not holding. */
   #held: ServerResponse[] | undefined;
 
   private constructor(valueBytes: number) {
@@ -36,7 +36,7 @@ export class CachedOrigin {
     return `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}/`;
   }
 
-  /** From now on it answers nothing until `release`. */
+  /** Holds all responses until `release`. */
   hold(): void {
     this.#held = [];
   }

@@ -1,6 +1,6 @@
 /**
  * @module
- * Leases with keys attached, some kept alive and some not, and when they were seen to end.
+ * Clients that grant leases with keys, keep some alive, and record when each is seen to expire.
  */
 
 import { sleep } from "../../../src/base/async/timer.ts";
@@ -10,11 +10,11 @@ import { type StagedNode } from "../../stage/stage.ts";
 export interface LeaseSeen {
   readonly name: string;
   readonly ttlMs: number;
-  /** When the newest acknowledged grant or renewal was sent, and when it was answered. */
+  /** Request and response time of the latest acknowledged grant or renewal. */
   renewedFrom: number;
   renewedBy: number;
   readonly kept: boolean;
-  /** When a listing was sent that does not show its keys, and when that was answered; null while they are there. */
+  /** Request and response time of the first listing without the lease's keys; null while they exist. */
   ended: { readonly from: number; readonly by: number } | null;
 }
 
@@ -27,9 +27,9 @@ const prefix = "leased/";
 
 export class LeaseClients {
   readonly leases: LeaseSeen[] = [];
-  /** Listings that showed some keys of a lease and not others; an example. */
+  /** An example of a listing that had only some keys of a lease. */
   torn: string | null = null;
-  /** Listings that were answered. */
+  /** The number of successful listings. */
   listings = 0;
   readonly #nodes: readonly StagedNode[];
   readonly #keepers: Promise<void>[] = [];
@@ -42,7 +42,7 @@ export class LeaseClients {
     this.#watcher = this.#watch();
   }
 
-  /** Resolves once it is granted and all its keys are put. */
+  /** Resolves once the lease is granted and all its keys are put. */
   async grant(ttlMs: number, kept: boolean): Promise<void> {
     const granted = await this.#insist("/lease", JSON.stringify({ ttl: `${ttlMs}ms` }));
     const { id } = JSON.parse(granted.body) as { readonly id: string };
@@ -54,7 +54,7 @@ export class LeaseClients {
     this.leases.push(lease);
   }
 
-  /** Ends the renewing; what was kept alive ends after its time to live. */
+  /** Stops the renewals, so that those leases expire after their time to live. */
   async stopKeeping(): Promise<void> {
     this.#isKeepingOver = true;
     await Promise.all(this.#keepers);
@@ -86,7 +86,7 @@ export class LeaseClients {
   async #watch(): Promise<void> {
     for (let at = 0; !this.#isOver; at += 1) {
       const from = now();
-      // Of the leases whose keys had all been put before it was sent.
+      // Only leases whose keys were all put before this listing is sent.
       const known = this.leases.filter(({ ended }) => ended === null);
       const answer = await ask(this.#nodes, at, `/keys?prefix=${prefix}&values=false&limit=10000`, { method: "GET" });
       if (answer?.status === 200) this.#note(known, JSON.parse(answer.body) as Listing, { from, by: now() });
@@ -109,13 +109,15 @@ export class LeaseClients {
     }
   }
 
-  /** Asks one node after the other until one does it. A grant whose answer is lost leaves a lease without keys. */
+  /**
+   * Retries on one node after another until it succeeds. A grant whose response is lost leaves a lease without keys.
+   */
   async #insist(path: string, body: string): Promise<{ body: string; from: number; by: number }> {
     for (let at = 0; ; at += 1) {
       const from = now();
       const answer = await ask(this.#nodes, at, path, { method: "POST", body });
       if (answer !== null && answer.status < 300) return { body: answer.body, from, by: now() };
-      if (answer !== null && answer.status < 500) throw new Error(`${path} answered ${answer.status}: ${answer.body}`);
+      if (answer !== null && answer.status < 500) throw new Error(`${path} returned ${answer.status}: ${answer.body}`);
       await sleep(failurePauseMs);
     }
   }
@@ -126,7 +128,7 @@ interface Listing {
   readonly cursor?: string;
 }
 
-/** Null when there was no answer. */
+/** Null if there was no response. */
 async function ask(
   nodes: readonly StagedNode[],
   at: number,

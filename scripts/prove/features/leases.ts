@@ -1,6 +1,6 @@
 /**
  * @module
- * Experiment: leases end when they are due and not before, also while leaders come and go.
+ * Experiment: leases expire on time and never early, also across leader changes.
  */
 
 import { sleep } from "../../../src/base/async/timer.ts";
@@ -17,7 +17,7 @@ const ttlMsMin = 2_000;
 const ttlMsMax = 6_000;
 const lateMsMax = 2_000;
 const keptLeases = 20;
-/** Longer than any time without a leader that is made here. */
+/** Longer than any leaderless period in this experiment. */
 const keptTtlMs = 8_000;
 const leasesBeforeEach = 15;
 const pauseMs = 2_500;
@@ -32,7 +32,7 @@ export const leases: Experiment = {
   claim:
     "A lease never ends early, and its keys go all at once. Under one leader, it ends within 2 s unless thousands are due together.",
   does:
-    `Three nodes; ${quietLeases} leases of ${formatMs(ttlMsMin)} to ${formatMs(ttlMsMax)} that nobody renews; then ${keptLeases} that are renewed, and ` +
+    `Three nodes; ${quietLeases} leases of ${formatMs(ttlMsMin)} to ${formatMs(ttlMsMax)} that are not renewed; then ${keptLeases} that are renewed, and ` +
     `${leasesBeforeEach} more that are not before each of ${changes.length} changes of leader (${changes.join(", ")}) and after a pause of a follower; ` +
     "every key with a lease is listed every 50 ms.",
   async run(stage: Stage) {
@@ -109,7 +109,7 @@ function commonChecks(when: string, { leases: all, listings, torn }: LeaseClient
   ];
 }
 
-/** It was gone before its time had passed since its newest acknowledged renewal was sent. */
+/** Whether the lease expired less than its time to live after its latest acknowledged renewal was sent. */
 function isEarly({ ended, renewedFrom, ttlMs }: LeaseSeen): boolean {
   return ended !== null && ended.by < renewedFrom + ttlMs;
 }
@@ -124,7 +124,7 @@ async function untilEnded(clients: LeaseClients): Promise<void> {
   await until(giveUpMs, async () => (clients.areAllEnded ? true : undefined));
 }
 
-/** Whether another leads after it. */
+/** Returns whether another node leads afterwards. */
 async function changeLeader(nodes: readonly StagedNode[], how: (typeof changes)[number]): Promise<boolean> {
   const leader = await leaderOf(nodes);
   leader.say(`the leader changes: ${how}`);
@@ -144,7 +144,7 @@ async function changeLeader(nodes: readonly StagedNode[], how: (typeof changes)[
   return (await leaderOf(nodes)) !== leader;
 }
 
-/** A follower, and then the leader for less than an election takes. */
+/** Pauses a follower, and then the leader for less than an election timeout. */
 async function blink(nodes: readonly StagedNode[]): Promise<void> {
   const leader = await leaderOf(nodes);
   const [follower] = nodes.filter((node) => node !== leader);

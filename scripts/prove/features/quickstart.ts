@@ -1,6 +1,6 @@
 /**
  * @module
- * Experiment: what the README's first screen has its reader do, typed in as a user would.
+ * Experiment: runs the commands of the README's quick start as a user would.
  */
 
 import { type ChildProcess, spawn } from "node:child_process";
@@ -89,7 +89,7 @@ async function endCluster(cluster: LaunchedCluster): Promise<Check> {
   return { what: "SIGTERM to the launcher", wanted: "exit 0 within 10 s, 0 processes left", measured, holds };
 }
 
-/** A `balsa cluster` as a user starts it; everything about it is learned from what it prints. */
+/** A `balsa cluster` process. Its URLs and pids are parsed from its output. */
 class LaunchedCluster {
   readonly urls: readonly string[];
   readonly pids: ReadonlyMap<string, number>;
@@ -133,7 +133,7 @@ class LaunchedCluster {
     return await this.#ended;
   }
 
-  /** Its nodes see their parent go and end too. */
+  /** The nodes exit when their parent does. */
   readonly kill = (): void => {
     if (this.#child.exitCode === null) this.#child.kill("SIGKILL");
   };
@@ -160,14 +160,14 @@ async function send(url: string, body: string): Promise<number> {
 
 async function ask(url: string): Promise<string> {
   const answer = await fetch(url).catch(() => null);
-  return answer === null ? "no answer" : `${answer.status} ${await answer.text()}`;
+  return answer === null ? "no response" : `${answer.status} ${await answer.text()}`;
 }
 
 function isAlive(pid: number): boolean {
   try {
     return process.kill(pid, 0);
   } catch {
-    return false; // Nobody has this pid any more.
+    return false; // The process has exited.
   }
 }
 

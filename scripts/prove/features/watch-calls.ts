@@ -1,19 +1,19 @@
 /**
  * @module
- * Writes of one command each, with the revision that they were answered with.
+ * Sends single-command writes and returns their revisions.
  */
 
 import { type Agent, request as startRequest } from "node:http";
 
 export type WriteAnswer =
   | { readonly kind: "written"; readonly revision: number }
-  /** It changed nothing, certainly. */
+  /** The write changed nothing, or is a delete, whose revision is not known. */
   | { readonly kind: "nothing" }
   | { readonly kind: "unknown" };
 
 const timeoutMs = 10_000;
 
-/** `delete` is of the one key of `values`. */
+/** For `delete`, `values` has exactly one key. */
 export function jsonCall(
   agent: Agent,
   url: string,
@@ -34,7 +34,7 @@ export function jsonCall(
         const tag = /^"(\d+)"$/.exec(answered.etag ?? "")?.[1];
         if (statusCode >= 500) resolve({ kind: statusCode === 503 ? "nothing" : "unknown" });
         else if (statusCode >= 300 || answered["balsa-deleted"] === "0") resolve({ kind: "nothing" });
-        // A deletion is answered at its revision or a later one, so that nothing is said of it.
+        // A delete's response may carry a later revision than its own, so it is not recorded.
         else if (kind === "delete") resolve({ kind: "nothing" });
         else resolve({ kind: "written", revision: Number(tag ?? answered["balsa-revision"]) });
       });

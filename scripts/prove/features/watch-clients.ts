@@ -1,14 +1,14 @@
 /**
  * @module
- * Clients of `GET /watch` that come back by themselves: one on node:http that keeps its own place, and one that is a
- * real EventSource.
+ * Clients of `GET /watch` that reconnect automatically: one on node:http that tracks its own position, and a real
+ * EventSource.
  */
 
 import { get, type IncomingMessage } from "node:http";
 import { EventSource } from "eventsource";
 import { sleep } from "../../../src/base/async/timer.ts";
 
-/** One event, as a client was given it. */
+/** One event, as a client received it. */
 export interface SeenEvent {
   readonly id: string;
   readonly event: string;
@@ -22,7 +22,7 @@ export interface SeenEvent {
 export interface WatchClient {
   readonly name: string;
   readonly seen: readonly SeenEvent[];
-  /** How often it came back. */
+  /** The number of reconnects. */
   readonly resumed: number;
   close(): void;
 }
@@ -30,8 +30,8 @@ export interface WatchClient {
 const comeBackMs = 100;
 
 /**
- * Every time its stream ends it goes on at the next of `urls`, from the last id it has: so any node has to continue what
- * another began. It cuts its own stream now and then.
+ * Whenever its stream ends, it resumes from its last event id at the next of `urls`. So every node must continue
+ * another node's stream. It also disconnects periodically.
  */
 export class RoamingClient implements WatchClient {
   readonly name: string;
@@ -44,7 +44,7 @@ export class RoamingClient implements WatchClient {
   #closed = false;
   #response: IncomingMessage | undefined;
 
-  /** `cutAfterEvents`: how many it is given before it hangs up by itself, wherever that is. */
+  /** `cutAfterEvents`: the number of events after which it disconnects, even within a revision. */
   constructor(name: string, urls: readonly string[], query: string, cutAfterEvents: number) {
     this.name = name;
     this.#urls = urls;
@@ -91,7 +91,7 @@ export class RoamingClient implements WatchClient {
     });
   }
 
-  /** Gives whether it was a change. */
+  /** Returns whether the block was a change. */
   #onBlock(block: string): boolean {
     const fields = new Map(
       block.split("\n").map((line) => [line.split(": ", 1)[0], line.slice(line.indexOf(": ") + 2)]),
@@ -105,7 +105,7 @@ export class RoamingClient implements WatchClient {
   }
 }
 
-/** The `eventsource` package, as it is: it stays with its node, and comes back to it. */
+/** The unmodified `eventsource` package, which always reconnects to the same node. */
 export class EventSourceClient implements WatchClient {
   readonly name: string;
   readonly seen: SeenEvent[] = [];

@@ -114,7 +114,7 @@ async function lastRevision(nodes: readonly StagedNode[]): Promise<number> {
   return equal;
 }
 
-/** What each node's history says by itself, read without a break after everything has come to rest: all must say the same. */
+/** Reads each node's history in one stream after the writes have stopped. Throws if the histories differ. */
 async function historyFrom(nodes: readonly StagedNode[], last: number): Promise<readonly SeenEvent[]> {
   const histories: (readonly SeenEvent[])[] = [];
   for (const node of nodes) {
@@ -141,7 +141,7 @@ function figures(
   ];
 }
 
-/** The history against what writers were answered: every acknowledged command whole, at its revision, in its order. */
+/** Checks that the history has every acknowledged command, complete and at its revision. */
 function checkTruth(truth: readonly SeenEvent[], written: readonly Written[]): Check {
   const byRevision = new Map<number, SeenEvent[]>();
   for (const event of truth) {
@@ -182,7 +182,10 @@ function difference(seen: readonly SeenEvent[], wanted: readonly SeenEvent[]): s
   return null;
 }
 
-/** The last of a command that a watch sees has the revision itself as its id; for a single key that is every one. */
+/**
+ * Compares only revisions. A command's last event has the bare revision as its id, and in a single-key watch every
+ * event is the last.
+ */
 function sameId(one: SeenEvent | undefined, other: SeenEvent | undefined): boolean {
   return one?.id.split(".")[0] === other?.id.split(".")[0];
 }

@@ -18,7 +18,7 @@ const watches = 9_999;
 const writers = 8;
 const writePauseMs = 5;
 const settleMs = 2_000;
-/** Alternating, so that whatever else the machine does meets both. */
+/** Idle and write periods alternate, so that other load on the machine affects both. */
 const stretchMs = 3_000;
 const stretches = 3;
 const dearerMax = 1.3;
@@ -40,17 +40,17 @@ export const watchers: Experiment = {
 };
 
 interface Round {
-  /** Microseconds of processor time that a put took, without what the node takes when nothing is written. */
+  /** CPU time per put in microseconds, minus the node's idle CPU time. */
   readonly watchedUs: number;
   readonly unwatchedUs: number;
-  /** Milliseconds of processor time a second when nothing is written. */
+  /** Idle CPU time, in milliseconds per second. */
   readonly watchedIdleMs: number;
   readonly unwatchedIdleMs: number;
   readonly puts: number;
   readonly grownMiB: number;
-  /** Events that the two watches of the puts were given. */
+  /** Events received by the two watches on the written keys. */
   readonly seen: readonly number[];
-  /** Events that the others were given. */
+  /** Events received by the idle watches. */
   readonly strayed: number;
 }
 
@@ -99,7 +99,7 @@ function queryOf(number: number): string {
   return number % 2 === 0 ? `key=idle/${name}` : `start=idle/${name}&end=idle/${name}~`;
 }
 
-/** Gives how many were acknowledged. */
+/** Returns the number of acknowledged puts. */
 async function putFor(leader: StagedNode, prefix: string): Promise<number> {
   const load = new Load({ urls: [leader.url], writers, readers: 0, prefix, writePauseMs });
   try {
@@ -132,12 +132,12 @@ function checksOf(rounds: readonly Round[]): readonly Check[] {
   const strayed = rounds.reduce((total, each) => total + each.strayed, 0);
   return [
     check(
-      "puts in the two rounds; events given to those who watch them",
+      "puts in the two rounds; events received by their watches",
       "the same",
       `${puts.join("; ")}: ${given}`,
       complete,
     ),
-    check("events given to those who watch other keys", "0", String(strayed), strayed === 0),
+    check("events received by watches of other keys", "0", String(strayed), strayed === 0),
     check(
       "processor time of a put at a follower, with and without them",
       `<= ${dearerMax} times`,
@@ -145,7 +145,7 @@ function checksOf(rounds: readonly Round[]): readonly Check[] {
       ratio <= dearerMax,
     ),
     check(
-      "processor time a second when nothing is written (a sign of life each 10 s)",
+      "processor time a second when nothing is written (a keep-alive every 10 s)",
       "",
       `${mean((each) => each.watchedIdleMs).toFixed(0)} ms, ${mean((each) => each.unwatchedIdleMs).toFixed(0)} ms`,
       true,

@@ -1,6 +1,6 @@
 /**
  * @module
- * A headless Chromium that loads one page of this process and gives what the page reports.
+ * Runs a page in headless Chromium and returns what the page reports.
  */
 
 import { spawn } from "node:child_process";
@@ -26,7 +26,7 @@ export interface Browser {
   readonly title: string;
 }
 
-/** Null when none of its names is in the PATH. */
+/** Null if no browser is on the PATH. */
 export async function findBrowser(): Promise<Browser | null> {
   for (const program of names) {
     try {

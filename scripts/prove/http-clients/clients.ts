@@ -49,7 +49,7 @@ export const clients: Experiment = {
   },
 };
 
-/** A page at `pagePort` may call them. */
+/** The nodes allow CORS requests from a page on `pagePort`. */
 async function startNodes(stage: Stage, ports: readonly number[], pagePort: number): Promise<readonly StagedNode[]> {
   const sites = Array.from({ length: nodeCount }, (_, at) => ({
     id: `n${at + 1}`,
@@ -61,7 +61,7 @@ async function startNodes(stage: Stage, ports: readonly number[], pagePort: numb
   return await stage.clusterAt(sites);
 }
 
-/** Before and after somebody else has changed the key, value and record are read in turn. */
+/** Reads the raw value and the JSON record alternately, before and after another client changes the key. */
 async function libraryChecks(
   library: ClientLibrary,
   path: string,
@@ -93,7 +93,7 @@ async function libraryChecks(
 
 const turns = 4;
 
-/** How many of the answers were what was asked for. */
+/** Returns the number of correct responses. */
 async function readInTurn(library: ClientLibrary, url: string, bytes: Buffer): Promise<number> {
   let right = 0;
   for (let turn = 0; turn < turns; turn++) {

@@ -1,6 +1,6 @@
 /**
  * @module
- * What curl does with files, by the options that its users take.
+ * Checks file uploads and downloads with curl's common options.
  */
 
 import { readFileSync, truncateSync, writeFileSync } from "node:fs";
@@ -40,13 +40,13 @@ export async function curlChecks(urls: readonly string[], bytes: Buffer, directo
   see("-C -, half of the file is there", `206, ${bytes.length - half} bytes`, await read("-C", "-"), isWhole());
   const tail = await curl("-C", "5", "-T", sent, to + key);
   await read();
-  see("-C 5 -T file: refused, and the value stays", "400", tail, isWhole());
+  see("-C 5 -T file: rejected, and the value stays", "400", tail, isWhole());
   return checks;
 }
 
 interface Answer {
   readonly status: string;
-  /** Bytes of the body that came. */
+  /** Body bytes received. */
   readonly downloaded: string;
 }
 

@@ -1,6 +1,6 @@
 /**
  * @module
- * HTTP libraries as their users call them: what each sends by itself is left as it is.
+ * Adapters for HTTP libraries, called in the usual way and with their default headers.
  */
 
 import type axios from "axios";
@@ -10,9 +10,9 @@ import type got from "got";
 export interface ClientLibrary {
   readonly name: string;
   put(url: string, value: Uint8Array): Promise<void>;
-  /** The value, asked for in the way that the library's documentation shows for bytes. */
+  /** Reads the value in the way that the library documents for binary data. */
   get(url: string): Promise<Uint8Array>;
-  /** The same for JSON. */
+  /** Reads the key as JSON. */
   getJson(url: string): Promise<unknown>;
 }
 
@@ -21,7 +21,7 @@ export function nodeFetch(): ClientLibrary {
     name: `fetch of Node ${process.version}`,
     put: async (url, value) => {
       const answer = await fetch(url, { method: "PUT", body: value });
-      if (!answer.ok) throw new Error(`PUT was answered ${answer.status}`);
+      if (!answer.ok) throw new Error(`PUT returned ${answer.status}`);
     },
     get: async (url) => new Uint8Array(await (await fetch(url)).arrayBuffer()),
     getJson: async (url) => await (await fetch(url, { headers: { accept: "application/json" } })).json(),

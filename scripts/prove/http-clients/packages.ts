@@ -15,7 +15,7 @@ import { messageOf } from "../../../src/base/errors/caught.ts";
 import { run } from "../../stage/child.ts";
 import { axiosLibrary, type ClientLibrary, gotLibrary, nodeFetch } from "./libraries.ts";
 
-/** What is used of an EventSource: the same in all versions. */
+/** The part of EventSource that is used. It is the same in all versions. */
 export type EventSourceClass = new (
   url: string,
 ) => {
@@ -27,7 +27,7 @@ export interface ClientPackages {
   readonly libraries: readonly ClientLibrary[];
   /** By name and version. */
   readonly eventSources: readonly (readonly [name: string, constructor: EventSourceClass])[];
-  /** Why the newest ones are not among them; empty when they are. */
+  /** Why the newest versions are missing; empty if they are included. */
   readonly without: string;
 }
 

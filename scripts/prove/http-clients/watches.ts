@@ -1,6 +1,6 @@
 /**
  * @module
- * Watches on keys that nobody changes, until their node is gone for a moment: what happens then must not be lost.
+ * Checks that a watch on an idle key misses no change while its node is briefly down.
  */
 
 import { sleep } from "../../../src/base/async/timer.ts";
@@ -8,12 +8,12 @@ import { type StagedNode, until } from "../../stage/stage.ts";
 import type { Check } from "../experiment.ts";
 import type { ClientPackages, EventSourceClass } from "./packages.ts";
 
-/** Longer than a node leaves a quiet watch without a sign of life. */
+/** Longer than the keep-alive interval of an idle watch. */
 const quietMs = 13_000;
-/** For a node to come back, and for the packages to try again, which they do every few seconds. */
+/** Time for the node to restart and for the packages to reconnect, which they try every few seconds. */
 const patienceMs = 20_000;
 
-/** `node` serves the watches and is killed; `other` takes a change meanwhile. */
+/** `node` serves the watches and is killed. `other` accepts a write meanwhile. */
 export async function quietWatchChecks(
   { eventSources }: ClientPackages,
   node: StagedNode,
@@ -33,7 +33,7 @@ export async function quietWatchChecks(
     await put(other, key, "after it");
     await until(patienceMs, async () => (watches.every(({ seen }) => seen.length > 1) ? true : undefined));
     return watches.map(({ name, seen }) => ({
-      what: `${name}: changes told to a quiet watch, its node gone at the first`,
+      what: `${name}: events on an idle watch whose node was down for the first`,
       wanted: "2",
       measured: String(seen.length),
       holds: seen.join() === "while the node is gone,after it",
@@ -68,5 +68,5 @@ class QuietWatch {
 
 async function put(node: StagedNode, key: string, body: string): Promise<void> {
   const answer = await fetch(`${node.url}/key/${key}`, { method: "PUT", body });
-  if (!answer.ok) throw new Error(`PUT was answered ${answer.status}: ${await answer.text()}`);
+  if (!answer.ok) throw new Error(`PUT returned ${answer.status}: ${await answer.text()}`);
 }

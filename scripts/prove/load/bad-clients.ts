@@ -1,6 +1,6 @@
 /**
  * @module
- * Clients that are slow on purpose: they read nothing, write a byte now and then, or say nothing at all.
+ * Deliberately slow clients: they never read, send one byte at a time, or send nothing.
  */
 
 import { connect, type Socket } from "node:net";
@@ -11,13 +11,13 @@ export class BadClients {
   readonly #sockets: Socket[] = [];
   readonly #timers: NodeJS.Timeout[] = [];
 
-  /** `each` of each sort, over the addresses by turns. The slow readers ask for `path` again and again. */
+  /** Opens `each` clients of each kind, round-robin over the addresses. The slow readers request `path` repeatedly. */
   constructor(addresses: readonly { readonly host: string; readonly port: number }[], each: number, path: string) {
     for (let number = 0; number < each; number++) {
       const address = addresses[number % addresses.length];
       if (address === undefined) return;
       const [reader, writer] = [this.#open(address), this.#open(address)];
-      this.#open(address); // Half open: it never says anything.
+      this.#open(address); // An idle connection that never sends.
       reader.pause();
       for (let ask = 0; ask < 4; ask++) reader.write(`GET ${path} HTTP/1.1\r\nHost: localhost\r\n\r\n`);
       writer.write("PUT /key/slow HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1000\r\n\r\n");

@@ -51,12 +51,12 @@ export const isolation: Experiment = {
   },
 };
 
-/** Resolves when the leader answers again; gives how long it did not. */
+/** Resolves when the leader responds again, with how long it was blocked. */
 async function block(leader: StagedNode): Promise<number> {
   const startedAt = now();
   leader.say("blocking the thread that talks to clients");
   leader.process.stall("ingress", blockMs);
-  // An answer within the first moments came from before the thread was blocked.
+  // A fast response means that the thread was not blocked yet.
   for (;;) {
     const askedAt = now();
     await fetch(`${leader.url}/livez`);
@@ -74,8 +74,8 @@ async function floodLeader(leader: StagedNode): Promise<Check> {
     await sleep(floodMs);
     const { writer, reads, refused, unknown, readsFailed } = await load.stop();
     const done = `${formatCount(writer.length)} writes, ${formatCount(reads)} reads`;
-    const failed = `${refused} writes refused, ${unknown} unknown, ${readsFailed} reads failed`;
-    return check("answered under the flood", "some", `${done}; ${failed}`, writer.length > 0 && reads > 0);
+    const failed = `${refused} writes rejected, ${unknown} unknown, ${readsFailed} reads failed`;
+    return check("served under the flood", "some", `${done}; ${failed}`, writer.length > 0 && reads > 0);
   } finally {
     await load.terminate();
   }
@@ -89,7 +89,7 @@ async function snapshot(nodes: readonly StagedNode[], leader: StagedNode): Promi
   return { views, histograms };
 }
 
-/** The leader measures what it sends, a follower what it hears. */
+/** The leader measures the heartbeats that it sends, a follower those that it receives. */
 function metricOf(node: StagedNode, leader: StagedNode): string {
   return node === leader ? "balsa_heartbeat_gap_seconds" : "balsa_heartbeat_heard_gap_seconds";
 }
@@ -100,7 +100,7 @@ function gapChecks(phase: string, nodes: readonly StagedNode[], leader: StagedNo
   return nodes.map((node, at) => {
     const gap = quantileBetween(from.histograms[at] ?? new Map(), to.histograms[at] ?? new Map(), 0.999);
     const gapMs = gap.upperBound * 1_000;
-    const what = `${phase}: gap between heartbeats ${node === leader ? "sent by" : "heard by"} ${node.id}, p99.9`;
+    const what = `${phase}: gap between heartbeats ${node === leader ? "sent by" : "received by"} ${node.id}, p99.9`;
     const measured = gap.count === 0 ? "none counted" : `${formatMs(gapMs)} of ${formatCount(gap.count)}`;
     return check(what, `<= ${formatMs(gapMsMax)}`, measured, gapMs <= gapMsMax);
   });

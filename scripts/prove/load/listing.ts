@@ -1,23 +1,23 @@
 /**
  * @module
- * Lists everything under a prefix, by pages or as a stream, and holds what comes against what must be there.
+ * Lists all keys under a prefix, by pages or as a stream, and checks the result.
  */
 
 import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
 
-/** What a listing has shown. */
+/** A summary of one listing. */
 export interface Listed {
   readonly items: number;
-  /** Of the keys that were loaded before. */
+  /** The number of preloaded keys that are missing. */
   readonly missing: number;
-  /** Keys that were not above the one before them. */
+  /** Keys that were out of order. */
   readonly misplaced: number;
-  /** Items that are younger than the listing. */
+  /** Items modified after the listing's revision. */
   readonly tooNew: number;
   readonly revisions: readonly number[];
   readonly ms: number;
-  /** All but the loaded ones. */
+  /** The listed keys that were not preloaded. */
   readonly others: ReadonlySet<string>;
 }
 
@@ -66,7 +66,7 @@ class Tally {
 
 export interface Loaded {
   readonly count: number;
-  /** Of the keys under the prefix; ASCII, so that their order is that of their bytes. */
+  /** Whether a key was preloaded. Keys must be ASCII, so that string order equals byte order. */
   readonly isLoaded: (key: string) => boolean;
 }
 
@@ -77,7 +77,7 @@ export async function listByPages(url: string, prefix: string, { count, isLoaded
   do {
     const rest = cursor === undefined ? "" : `&cursor=${encodeURIComponent(cursor)}`;
     const answer = await fetch(`${url}/keys?prefix=${prefix}&limit=${pageItems}${rest}`);
-    if (answer.status !== 200) throw new Error(`a page answered ${answer.status}: ${await answer.text()}`);
+    if (answer.status !== 200) throw new Error(`a page returned ${answer.status}: ${await answer.text()}`);
     const page = (await answer.json()) as { revision: number; items: readonly Item[]; cursor?: string };
     tally.revisions.add(page.revision);
     for (const item of page.items) tally.take(item, page.revision);
@@ -90,7 +90,7 @@ export async function listAsStream(url: string, prefix: string, { count, isLoade
   const startedAt = performance.now();
   const tally = new Tally(isLoaded);
   const answer = await fetch(`${url}/keys?prefix=${prefix}`, { headers: { accept: "application/x-ndjson" } });
-  if (answer.status !== 200 || answer.body === null) throw new Error(`the stream answered ${answer.status}`);
+  if (answer.status !== 200 || answer.body === null) throw new Error(`the stream returned ${answer.status}`);
   const revision = Number(answer.headers.get("balsa-revision"));
   tally.revisions.add(revision);
   const lines = createInterface({ input: Readable.fromWeb(answer.body), crlfDelay: Number.POSITIVE_INFINITY });

@@ -1,6 +1,6 @@
 /**
  * @module
- * Requests and frames that are wrong, made from a seed, and sent to a node over connections of their own.
+ * Generates malformed requests and frames from a seed, and sends each to a node on its own connection.
  */
 
 import { connect, type Socket } from "node:net";
@@ -13,19 +13,19 @@ import { orProtocolError, PeerProtocolError } from "../../../src/actors/transpor
 import type { Message } from "../../../src/raft/message.ts";
 import { type Random } from "../../stage/random.ts";
 
-/** What became of what was sent. */
+/** The results of sending a batch. */
 export interface Sent {
   readonly count: number;
-  /** Longest time until the node had answered or closed. */
+  /** The longest time until the node closed a connection. */
   readonly longestMs: number;
-  /** Not answered and not closed within 5 s. */
+  /** Connections that were still open after 5 s. */
   readonly hanging: number;
 }
 
 const patienceMs = 5_000;
 const lanes = 16;
 
-/** One to four places changed, cut out, doubled or cut off. */
+/** Applies one to four mutations: change a byte, delete or duplicate a range, or truncate. */
 function mutated(bytes: Uint8Array, random: Random): Uint8Array {
   let result = [...bytes];
   for (let change = random.below(4); change >= 0 && result.length > 0; change--) {
@@ -49,7 +49,7 @@ const requests: readonly string[] = [
   "GET /nothing/here?x=%zz HTTP/1.1\r\nHost: localhost\r\nOrigin: null\r\n\r\n",
 ];
 
-/** Each on a connection of its own, which says that nothing follows. */
+/** Sends each request on its own connection, which it then half-closes. */
 export async function sendRequests(address: Address, count: number, random: Random): Promise<Sent> {
   const encoded = requests.map((text) => Buffer.from(text, "latin1"));
   return await inLanes(count, async () => {
@@ -64,7 +64,7 @@ interface Address {
   readonly port: number;
 }
 
-/** Each after a proper hello, on a connection of its own. Not one of them can be read as a message. */
+/** Sends each frame on its own connection after a valid handshake. No frame is a valid message. */
 export async function sendFrames(
   address: Address,
   as: Omit<Hello, "from">,

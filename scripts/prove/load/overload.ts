@@ -1,6 +1,6 @@
 /**
  * @module
- * Experiment: more clients than a node can serve, slow ones, and some that send rubbish.
+ * Experiment: more clients than a node can serve, slow clients, and malformed input.
  */
 
 import { randomInt } from "node:crypto";
@@ -43,7 +43,7 @@ export const overload: Experiment = {
   claim:
     "Too many clients, slow clients and malformed requests only cost throughput: no election, bounded memory, no hanging request.",
   does:
-    `Three nodes; ${connectionCounts.map(formatCount).join(", ")} connections that write as fast as they are answered; ${formatCount(2_560)} writes of ` +
+    `Three nodes; ${connectionCounts.map(formatCount).join(", ")} connections that write in a closed loop; ${formatCount(2_560)} writes of ` +
     `${burstValueBytes / 1024} KiB at one node at once; ${badClientsEach} each of clients that read nothing, trickle or are mute; ` +
     `${formatCount(requestCount)} malformed requests and ${formatCount(frameCount)} malformed frames of peers.`,
   async run(stage: Stage) {
@@ -55,7 +55,7 @@ export const overload: Experiment = {
       ["connections", async () => throughputChecks(nodes, (await findWrk(stage.directory)) ?? autocannonTool)],
       ["burst", () => burstChecks(leader)],
       ["bad clients", () => badClientChecks(nodes)],
-      ["rubbish", () => malformedChecks(nodes)],
+      ["malformed input", () => malformedChecks(nodes)],
     ];
     const checks: Check[] = [];
     for (const [phase, run] of phases) {
@@ -100,12 +100,12 @@ async function loadWith(
   }
 }
 
-/** Acknowledgements a second, after the warming up. */
+/** Acknowledged writes per second, after the warm-up. */
 function rateOf({ report, from }: Loaded): number {
   return report.ackedAt.filter((at) => at >= from && at < from + countedMs).length / (countedMs / 1_000);
 }
 
-/** By a tool in processes of its own, one a node: a client that is busy itself would be what is measured. */
+/** Uses one load process per node. Otherwise the client would be the bottleneck. */
 async function throughputChecks(nodes: readonly StagedNode[], tool: LoadTool): Promise<readonly Check[]> {
   const rates: number[] = [];
   let failed = 0;
@@ -135,7 +135,7 @@ interface Shot {
   readonly seconds: number;
 }
 
-/** So many connections, spread over the nodes; every write is of a new key. */
+/** Spreads the connections over the nodes. Every write uses a new key. */
 async function writeWith(
   tool: LoadTool,
   nodes: readonly StagedNode[],
@@ -165,7 +165,7 @@ async function burstChecks(leader: StagedNode): Promise<readonly Check[]> {
   const what = `${formatCount(2_560)} writes of ${burstValueBytes / 1024} KiB at once`;
   return [
     check(
-      `${what}: acknowledged / refused`,
+      `${what}: acknowledged / rejected`,
       "some / some",
       `${acknowledged} / ${refused}`,
       acknowledged > 0 && refused > 0,
@@ -177,7 +177,7 @@ async function burstChecks(leader: StagedNode): Promise<readonly Check[]> {
       odd === 0,
     ),
     check(
-      "one more client meanwhile: answered, yes or no, median and longest",
+      "one more client meanwhile: latency of any response, median and longest",
       `<= ${formatMs(besideBurstMsMax)}, <= ${formatMs(besideBurstLongestMsMax)}`,
       `${formatMs(middle)}, ${formatMs(Math.max(...answeredMs))} of ${answeredMs.length}`,
       middle <= besideBurstMsMax && Math.max(...answeredMs) <= besideBurstLongestMsMax,
@@ -201,7 +201,7 @@ async function badClientChecks(nodes: readonly StagedNode[]): Promise<readonly C
         `${formatCount(rate)}/s`,
         rate >= shareBesideBadMin * usual,
       ),
-      check("refused or unknown among them", "0", String(refused + unknown), refused + unknown === 0),
+      check("rejected or unknown among them", "0", String(refused + unknown), refused + unknown === 0),
     ];
   } finally {
     bad.close();
@@ -220,7 +220,7 @@ async function malformedChecks(nodes: readonly StagedNode[]): Promise<readonly C
   const slowest = Math.max(...Array.from(report?.sentAt ?? [], (sentAt, at) => (report?.ackedAt[at] ?? 0) - sentAt));
   const failed = (report?.refused ?? 0) + (report?.unknown ?? 0);
   return [
-    check("seed of the rubbish (BALSA_FUZZ_SEED)", "", String(seed), true),
+    check("seed of the malformed input (BALSA_FUZZ_SEED)", "", String(seed), true),
     ...sent.map((one, at) => {
       const what = `malformed ${at === 0 ? "requests" : "frames"}: left hanging`;
       return check(
@@ -237,14 +237,14 @@ async function malformedChecks(nodes: readonly StagedNode[]): Promise<readonly C
       nodes.every((node) => node.process.running),
     ),
     check(
-      "writes beside the rubbish: longest",
+      "writes during malformed input: longest",
       `<= ${formatMs(answerMsMax)}`,
       formatMs(slowest),
       slowest <= answerMsMax,
     ),
-    check("writes beside the rubbish: refused or unknown", "0", String(failed), failed === 0),
+    check("writes during malformed input: rejected or unknown", "0", String(failed), failed === 0),
     check(
-      "longest delay of a thread, without and with rubbish",
+      "longest delay of a thread, without and with malformed input",
       `<= ${threadMsMax} ms more`,
       `${formatMs(usualMs)}, ${formatMs(delayedMs)}`,
       delayedMs <= usualMs + threadMsMax,

@@ -1,6 +1,6 @@
 /**
  * @module
- * Experiment: a million keys are listed while others write among them.
+ * Experiment: lists a million keys during concurrent writes to the same range.
  */
 
 import { readdirSync, statSync } from "node:fs";
@@ -20,11 +20,11 @@ const keysAtOnce = 5_000;
 const loadsAtOnce = 4;
 const writers = 8;
 const writePauseMs = 20;
-/** Before, between and after the listings: a node that has just been loaded is slower than one that is used to single writes. */
+/** Baseline time before, between and after the listings, because a node is slower right after the bulk load. */
 const aloneMs = 4_000;
 const settleMs = 3_000;
 const memoryMibMax = 60;
-/** Files are mapped for the program's code, too. */
+/** Allowance for mapped program code. */
 const codeMibMax = 16;
 const slowerMax = 2;
 const prefix = "range/";
@@ -69,7 +69,7 @@ async function listBeside(leader: StagedNode, load: Load, keys: number, loadingM
     ...listingChecks("by pages", pages, report, usual),
     ...listingChecks("as a stream", stream, report, usual),
     check(
-      "writes refused or unknown",
+      "writes rejected or unknown",
       "0",
       String(report.refused + report.unknown),
       report.refused + report.unknown === 0,
@@ -81,9 +81,9 @@ interface Measured<Result> {
   readonly result: Result;
   readonly from: number;
   readonly to: number;
-  /** Most that the node held above what it held before, and most that was mapped. */
+  /** Peak growth of anonymous and of mapped memory. */
   readonly grownMiB: { readonly own: number; readonly mapped: number };
-  /** All tables of its databases, on disk. */
+  /** The size of all LevelDB tables on disk. */
   readonly tablesMiB: number;
 }
 
@@ -159,7 +159,7 @@ interface Span {
   readonly to: number;
 }
 
-/** Of the writes within one of the spans. NaN, which is at most nothing, when nothing was written. */
+/** The p99 latency of writes within the spans. NaN if there were none, which fails every comparison. */
 function p99Of({ sentAt, ackedAt }: LoadReport, spans: readonly Span[]): number {
   const times = [...ackedAt.entries()].flatMap(([at, acked]) => {
     const sent = sentAt[at] ?? 0;
@@ -169,7 +169,7 @@ function p99Of({ sentAt, ackedAt }: LoadReport, spans: readonly Span[]): number 
   return times[Math.floor(times.length * 0.99)] ?? Number.NaN;
 }
 
-/** Puts them by thousands in one command each. Gives how long it took, in milliseconds. */
+/** Puts the keys in batches of thousands. Returns the duration in milliseconds. */
 async function loadKeys(node: StagedNode, count: number): Promise<number> {
   const startedAt = performance.now();
   let next = 0;
@@ -181,7 +181,7 @@ async function loadKeys(node: StagedNode, count: number): Promise<number> {
       const body = JSON.stringify(Object.fromEntries(pairs));
       const headers = { "content-type": "application/json", "balsa-timeout": "30s" };
       const answer = await fetch(`${node.url}/key`, { method: "POST", headers, body });
-      if (answer.status !== 200) throw new Error(`loading answered ${answer.status}: ${await answer.text()}`);
+      if (answer.status !== 200) throw new Error(`loading returned ${answer.status}: ${await answer.text()}`);
       await answer.arrayBuffer();
     }
   };

@@ -1,6 +1,6 @@
 /**
  * @module
- * A case of `steady`: a node was away, and returns while large writes go on.
+ * A case of `steady`: a node restarts and catches up while large writes continue.
  */
 
 import { readdirSync, statSync } from "node:fs";
@@ -21,7 +21,7 @@ interface Returning {
   readonly perSecond: number;
   readonly valueBytes: number;
   readonly waitingMax: number;
-  /** Puts while the node is away. */
+  /** How many puts the node misses. */
   readonly sizes: readonly number[];
 }
 
@@ -44,16 +44,16 @@ const cases: readonly Returning[] = [
   },
 ];
 
-/** Of the start; then a node catches up at least as fast as it missed the writes. */
+/** Allowance for startup. After that, a node must catch up at least as fast as it missed the writes. */
 const startMsMax = 20_000;
-/** After it has caught up, the writes go on for so long. */
+/** How long the writes continue after the node has caught up. */
 const goesOnMs = 5_000;
 const caughtUpWithinMs = 300_000;
-/** It has caught up when it reaches within that time what the leader has applied. */
+/** A node has caught up if it reaches the leader's applied index within this time. */
 const lagMsMax = 1_000;
 const besideMsMax = 5_000;
 const staleMsMax = 500;
-/** As docs/architecture/snapshots.md says, and what is written while a snapshot is made. */
+/** The bound in docs/architecture/snapshots.md, plus what is written while a snapshot is taken. */
 const logBytesMax = 10 * defaults.snapshotLogBytes;
 const sampleMs = 250;
 
@@ -86,7 +86,7 @@ async function run(stage: Stage, returning: Returning, size: number): Promise<re
     const generationBefore = await generationOf(away);
     await beside.waits();
     const [doneBefore, startedAt] = [puts.done, now()];
-    // It is ready once it has caught up, which may take longer than a start may.
+    // Not awaited: the node is ready only after catching up, which may exceed the start timeout.
     away.start().catch(() => undefined);
     const caughtUp = await until(caughtUpWithinMs, async () => ((await keepsUp(leader, away)) ? true : undefined));
     const tookMs = caughtUp === undefined ? Number.POSITIVE_INFINITY : now() - startedAt;
@@ -106,7 +106,7 @@ async function run(stage: Stage, returning: Returning, size: number): Promise<re
       check(`${of}: snapshots installed`, "<= 1", String(installed), installed <= 1),
       check(`${of}: elections`, "0", String(elections), elections === 0),
       check(`${of}: puts a second meanwhile`, "", rate.toFixed(0), true),
-      check(`${of}: puts refused or unknown`, "0", String(puts.failed), puts.failed === 0),
+      check(`${of}: puts rejected or unknown`, "0", String(puts.failed), puts.failed === 0),
       check(`${of}: largest log`, `<= ${mebibytes(logBytesMax)}`, mebibytes(logs.most), logs.most <= logBytesMax),
       ...waits.map((wait) =>
         withinMs(`${of}: longest ${wait.name}`, wait.name === "stale read" ? staleMsMax : besideMsMax, wait.longestMs),
@@ -120,7 +120,7 @@ async function run(stage: Stage, returning: Returning, size: number): Promise<re
   }
 }
 
-/** Does it reach in time what the leader has applied now? */
+/** Whether the node reaches the leader's current applied index in time. */
 async function keepsUp(leader: StagedNode, node: StagedNode): Promise<boolean> {
   const asked = await leader.status();
   if (asked === null) return false;
@@ -138,11 +138,11 @@ async function generationOf(node: StagedNode): Promise<number> {
 
 async function termOf(node: StagedNode): Promise<number> {
   const status = await node.status();
-  if (status === null) throw new Error(`${node.id} does not answer`);
+  if (status === null) throw new Error(`${node.id} does not respond`);
   return status.term;
 }
 
-/** The most that the log of any node took. */
+/** Samples the largest log size of any node. */
 class LogSizes {
   most = 0;
   readonly #timer: NodeJS.Timeout;
@@ -158,7 +158,7 @@ class LogSizes {
   }
 }
 
-/** Files may go while they are counted. */
+/** Files may be deleted while they are counted. */
 function bytesIn(directory: string): number {
   return readdirSync(directory).reduce((sum, name) => {
     return sum + (statSync(join(directory, name), { throwIfNoEntry: false })?.size ?? 0);

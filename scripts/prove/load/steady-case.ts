@@ -10,29 +10,32 @@ export interface SteadyCase {
   readonly name: string;
   /** The larger one is the most that is allowed, where there is a limit. */
   readonly sizes: readonly [usual: number, tenfold: number];
-  /** The longest wait of a small write beside the larger size; and so of a linearizable read, which reflects what is committed. */
+  /**
+   * The latency limit for small writes at the larger size. It also applies to linearizable reads, which wait for
+   * committed writes.
+   */
   readonly writeMsMax: number;
-  /** What a node may keep of its own memory half a minute later, in MiB; left out: not looked at. */
+  /** The limit on a node's anonymous memory 30 s later, in MiB. Not checked if omitted. */
   readonly keptMiBMax?: number;
-  /** What this machine allows, where that may be less than the sizes. */
+  /** This machine's limit, if it may be below the sizes. */
   readonly most?: () => Most;
-  /** Brings the cluster to where the heavy part begins; not measured. Gives that part, which may say how late something was. */
+  /** Does the unmeasured setup, and returns the heavy part that is measured. */
   readonly prepare: (nodes: readonly StagedNode[], size: number) => Promise<() => Promise<Heavy>>;
 }
 
 export interface Most {
   readonly size: number;
-  /** What is in the way. */
+  /** What causes the limit. */
   readonly because: string;
 }
 
-/** What the heavy part says of itself. */
+/** The results of the heavy part. */
 export interface Heavy {
   /** How much later than promised something happened. */
   readonly lateMs?: number;
-  /** The longest waits of others that it may hold up. */
+  /** The longest latencies of other requests that it may delay. */
   readonly waits?: readonly HeavyWait[];
-  /** What else it is held to. */
+  /** Additional checks. */
   readonly checks?: readonly Check[];
 }
 

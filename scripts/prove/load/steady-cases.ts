@@ -12,7 +12,7 @@ import { formatCount } from "../../stage/table.ts";
 import type { SteadyCase } from "./steady-case.ts";
 import { writesForLong } from "./steady-writes.ts";
 
-/** Of leases that end together: two seconds, and a second for each 4 000 of them. */
+/** How late leases that are due together may expire: two seconds, plus one second per 4 000 leases. */
 export function leaseLateMsMax(leases: number): number {
   return 2_000 + leases / 4;
 }
@@ -24,7 +24,9 @@ const timeout = "60s";
 const valueBytes = 100;
 const pollMs = 200;
 const mebibyte = 1024 * 1024;
-/** Of new watches and probes while many watches end: probes of Kubernetes wait no longer by default. */
+/**
+ * The latency limit for new watches and probes while many watches end. It is the default timeout of Kubernetes probes.
+ */
 const answerMsMax = 1_000;
 
 export const steadyCases: readonly SteadyCase[] = [
@@ -123,13 +125,13 @@ export const steadyCases: readonly SteadyCase[] = [
   writesForLong,
 ];
 
-/** So many puts over ten keys, one after the other. */
+/** Sends `count` sequential puts over ten keys. */
 async function replaceValues(node: StagedNode | undefined, count: number): Promise<void> {
   for (let at = 0; at < count; at += 1) {
     const url = `${node?.url}/key/large/${at % 10}`;
     const body = new Uint8Array(mebibyte).fill(at);
     const answer = await fetch(url, { method: "PUT", headers: { "balsa-timeout": timeout }, body });
-    if (!answer.ok) throw new Error(`PUT ${url} answered ${answer.status}: ${await answer.text()}`);
+    if (!answer.ok) throw new Error(`PUT ${url} returned ${answer.status}: ${await answer.text()}`);
   }
 }
 
@@ -175,18 +177,21 @@ function pairs(prefix: string, from: number, to: number, bytes: number): (readon
   });
 }
 
-/** Listing their keys would cost the node more than ending them: it steps over all that were deleted. */
+/**
+ * Reads the metric. Listing the keys would cost more than expiring them, because the iterator steps over all deleted
+ * keys.
+ */
 async function leasesOf(node: StagedNode | undefined): Promise<number> {
   const answer = await fetch(`${node?.url}/metrics`);
   return Number(/^balsa_leases (\d+)$/m.exec(await answer.text())?.[1] ?? Number.NaN);
 }
 
-/** Throws unless it is answered as it should be. */
+/** Throws unless the response is a success. */
 async function ask(node: StagedNode | undefined, method: string, path: string, body?: object): Promise<unknown> {
   const content = body === undefined ? {} : { body: JSON.stringify(body) };
   const headers = { "balsa-timeout": timeout, "content-type": "application/json" };
   const answer = await fetch(`${node?.url}${path}`, { method, headers, ...content });
   const text = await answer.text();
-  if (!answer.ok) throw new Error(`${method} ${path} answered ${answer.status}: ${text}`);
+  if (!answer.ok) throw new Error(`${method} ${path} returned ${answer.status}: ${text}`);
   return text === "" ? null : JSON.parse(text);
 }

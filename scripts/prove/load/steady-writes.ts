@@ -1,8 +1,8 @@
 /**
  * @module
- * A case of `steady`: one client writes as fast as it can, and loses answers. Each write reads a value, too, so that its
- * outcome is as large as one may be that is remembered whole. With idempotency keys alone, 64 MiB would be full after some
- * 18 000 of them.
+ * A case of `steady`: one client writes as fast as it can and loses some responses. Each write also reads a value, so
+ * that its result has the largest size that is stored in full. With idempotency keys alone, about 18 000 of these would
+ * fill 64 MiB.
  */
 
 import { BalsaClient } from "../../../src/client/balsa-client.ts";
@@ -18,10 +18,10 @@ const writesAtOnce = 64;
 const keys = 1_000;
 const readKey = "read-by-writes";
 const readBytes = 3_500;
-/** One answer of so many is lost, with its connection. */
+/** One in this many responses is dropped, together with its connection. */
 const lostEvery = 400;
 const timeoutMs = 60_000;
-/** The first writes of a client have keys, and those for which a session had no number. */
+/** Idempotency keys are still used for a client's first writes, and when its session has no free sequence number. */
 const idempotencyBytesMax = 4 * 1024 * 1024;
 const sessionBytesMax = 4 * 1024 * 1024;
 
@@ -55,7 +55,7 @@ export const writesForLong: SteadyCase = {
   },
 };
 
-/** Gives the writes that failed, or whose outcome nobody knows. */
+/** Returns the number of writes that failed or have an unknown outcome. */
 async function write(client: BalsaClient, size: number): Promise<number> {
   let [next, failed] = [0, 0];
   const lane = async (): Promise<void> => {
@@ -75,9 +75,9 @@ async function write(client: BalsaClient, size: number): Promise<number> {
 function outcomeChecks(seen: Readonly<Record<"size" | "failed" | "lost" | "counted", number>>): readonly Check[] {
   const { size, failed, lost, counted } = seen;
   return [
-    check("its writes that were refused or unknown", "0", String(failed), failed === 0),
+    check("its writes that were rejected or unknown", "0", String(failed), failed === 0),
     check(
-      "its answers that were lost",
+      "its responses that were lost",
       `>= ${Math.floor(size / lostEvery / 4)}`,
       formatCount(lost),
       lost >= size / lostEvery / 4,

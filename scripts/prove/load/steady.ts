@@ -1,6 +1,6 @@
 /**
  * @module
- * Experiment: nothing that is allowed stops the others.
+ * Experiment: no permitted request, however heavy, blocks the others.
  */
 
 import { sleep } from "../../../src/base/async/timer.ts";
@@ -17,9 +17,9 @@ import { returningChecks } from "./returning.ts";
 import type { Heavy, SteadyCase } from "./steady-case.ts";
 import { leaseLateMsMax, steadyCases } from "./steady-cases.ts";
 
-/** Of what does not wait for the heavy request. */
+/** The latency limit for work that does not wait for the heavy request. */
 const besideMsMax = 500;
-/** After a load, until a node's memory is looked at again. */
+/** The idle time after a load, before memory is measured again. */
 const restMs = 30_000;
 const gauges = ["balsa_heartbeat_gap_seconds", "balsa_heartbeat_heard_gap_seconds", "balsa_log_sync_seconds"] as const;
 
@@ -62,7 +62,7 @@ async function runCase(stage: Stage, steadyCase: SteadyCase): Promise<readonly C
   }
 }
 
-/** `because` says why it is less than wanted; empty when it is not. */
+/** The size that this machine supports. `because` explains a reduction, and is otherwise empty. */
 function sizeHere({ most }: SteadyCase, wanted: number): { readonly size: number; readonly because: string } {
   const limit = most?.();
   if (limit === undefined || limit.size >= wanted) return { size: wanted, because: "" };
@@ -76,10 +76,10 @@ interface Measured {
   readonly elections: number;
   /** The longest gap between heartbeats or sync of a log, on any node. */
   readonly coreMs: number;
-  /** Of all nodes together: what does not depend on who else uses the machine. */
+  /** CPU time of all nodes, which does not depend on other load on the machine. */
   readonly processorMs: number;
   readonly memoryMiB: readonly [before: number, most: number];
-  /** Of the node that keeps most after a rest; null when the case does not ask. */
+  /** The highest memory of any node after the idle time; null if the case does not check it. */
   readonly keptMiB: number | null;
 }
 
@@ -134,7 +134,7 @@ function checksOf({ name, writeMsMax, keptMiBMax = 0 }: SteadyCase, size: number
     ...waits.map((wait) =>
       withinMs(`${of}: longest ${wait.name}`, wait.name === "stale read" ? besideMsMax : writeMsMax, wait.longestMs),
     ),
-    check(`${of}: refused or unknown`, "0", String(failed), failed === 0),
+    check(`${of}: rejected or unknown`, "0", String(failed), failed === 0),
     withinMs(`${of}: longest gap between heartbeats, or sync of a log`, besideMsMax, coreMs),
     ...(heavy.waits ?? []).map((wait) => withinMs(`${of}: longest wait of a ${wait.name}`, wait.msMax, wait.longestMs)),
     ...(heavy.lateMs === undefined ? [] : [withinMs(`${of}: later than due`, leaseLateMsMax(size), heavy.lateMs)]),

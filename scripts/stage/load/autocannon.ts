@@ -1,6 +1,6 @@
 /**
  * @module
- * Load by autocannon, in a process of its own, where wrk is not installed. It takes more of the machine than wrk does.
+ * Generates load with autocannon in a child process, if wrk is not installed. It uses more CPU than wrk.
  */
 
 import { createRequire } from "node:module";
@@ -19,7 +19,7 @@ export const autocannonTool: LoadTool = {
   },
 };
 
-/** What the process of its own is told. */
+/** The arguments of the child process. */
 interface Shot {
   readonly scenario: Scenario;
   readonly at: number;

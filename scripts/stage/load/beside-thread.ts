@@ -1,7 +1,7 @@
 /**
  * @module
- * The thread of `Beside`. Its clients ask at a steady pace, however many of their questions still wait: so a standstill is
- * met by new requests all the time, as it is by many clients.
+ * The thread of `LatencyProbes`. Its clients send at a fixed rate however many requests are pending (open loop), so new
+ * requests keep arriving during a stall, as they would from many clients.
  */
 
 import { Agent } from "node:http";
@@ -10,13 +10,13 @@ import { call } from "../http-call.ts";
 import type { BesideClient, Waits } from "./beside.ts";
 
 const everyMs = 25;
-/** Longer than anything may take: a wait is to be measured, not cut off. */
+/** Longer than any allowed wait, so that waits are measured and not cut off. */
 const timeoutMs = 60_000;
 const agent = new Agent({ keepAlive: true });
 
 class Client {
   readonly #client: BesideClient;
-  /** None of them rejects. */
+  /** These promises never reject. */
   readonly #asking = new Set<Promise<void>>();
   #seen = { answered: 0, failed: 0, longestMs: 0 };
 

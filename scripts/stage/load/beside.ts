@@ -1,7 +1,6 @@
 /**
  * @module
- * Clients beside a heavy request: each asks one small thing after the other, on a thread that does nothing else, and keeps
- * its longest wait.
+ * Clients that send small requests during a heavy one and record their longest latency. They run on their own thread.
  */
 
 import { Worker } from "node:worker_threads";
@@ -12,11 +11,11 @@ export interface BesideClient {
   readonly url: string;
 }
 
-/** What one client saw since it was asked last. */
+/** One client's results since the last report. */
 export interface Waits {
   readonly name: string;
   readonly answered: number;
-  /** Not answered as they should have been. */
+  /** Requests without a successful response. */
   readonly failed: number;
   readonly longestMs: number;
 }
@@ -28,7 +27,7 @@ export class Beside {
     this.#worker = new Worker(new URL("./beside-thread.js", import.meta.url), { workerData: clients });
   }
 
-  /** What each has seen since the last call. What is under way is waited for. */
+  /** Waits for the requests in flight, then returns each client's results since the last call. */
   async waits(): Promise<readonly Waits[]> {
     return await new Promise((resolve, reject) => {
       this.#worker.once("message", resolve);

@@ -1,6 +1,6 @@
 /**
  * @module
- * The thread that sends a burst: it is busy with that alone, and measures nothing but its outcome.
+ * The thread that sends a burst. It measures only the outcome, not latency.
  */
 
 import { parentPort, workerData } from "node:worker_threads";

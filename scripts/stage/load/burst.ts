@@ -1,6 +1,6 @@
 /**
  * @module
- * Many large writes at the same moment: more than a node takes. What becomes of them, and of one more client meanwhile?
+ * Sends more large writes at once than a node accepts. Records their outcomes, and the latency of one other client.
  */
 
 import { Agent, request as startRequest } from "node:http";
@@ -16,12 +16,12 @@ export interface BurstReport {
   readonly acknowledged: number;
   /** 503 `OVERLOADED` with `Retry-After`. */
   readonly refused: number;
-  /** Anything else: another status, no `Retry-After`, no answer. */
+  /** Anything else: another status, no `Retry-After`, or no response. */
   readonly odd: number;
   readonly example: string | null;
 }
 
-/** All writes at once, each over a connection of its own; resolves when all are answered. */
+/** Sends all writes at once, each on its own connection. Resolves when all have completed. */
 export async function burst({ url, count, valueBytes }: BurstOptions): Promise<BurstReport> {
   const agent = new Agent({ keepAlive: false, maxSockets: Number.POSITIVE_INFINITY });
   const body = Buffer.alloc(valueBytes, "x");
@@ -43,11 +43,11 @@ export async function burst({ url, count, valueBytes }: BurstOptions): Promise<B
 
 export interface BesideBurst {
   readonly report: BurstReport;
-  /** Of a client that writes the same over one connection, one after the other: from each request to its answer. */
+  /** The latencies of a client that sends the same writes sequentially on one connection. */
   readonly answeredMs: readonly number[];
 }
 
-/** The burst from a thread of its own, and one more client in this one, which has nothing else to do. */
+/** Sends the burst from a worker thread, while this thread runs only the probe client. */
 export async function besideBurst(options: BurstOptions): Promise<BesideBurst> {
   const worker = new Worker(new URL("./burst-thread.js", import.meta.url), { workerData: options });
   const agent = new Agent({ keepAlive: true, maxSockets: 1 });

@@ -1,6 +1,6 @@
 /**
  * @module
- * A crowd that asks for one path at the same time, each over a connection of its own, on a thread of its own.
+ * A thread that sends many concurrent requests for one path, each on its own connection.
  */
 
 import { Agent } from "node:http";
@@ -14,7 +14,7 @@ export interface CrowdOptions {
 }
 
 export interface CrowdReport {
-  /** Answered 200. */
+  /** Responses with status 200. */
   readonly answered: number;
   readonly otherwise: number;
   readonly example: string | null;

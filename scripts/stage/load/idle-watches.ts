@@ -1,6 +1,6 @@
 /**
  * @module
- * Very many watches from one process: each a connection that counts its events and remembers nothing else.
+ * Many watches from one process. Each is a connection that only counts its events.
  */
 
 import { connect, type Socket } from "node:net";
@@ -9,7 +9,7 @@ const openingAtOnce = 200;
 const openedMsMax = 30_000;
 
 export class IdleWatches {
-  /** Changes that were given, to all of them. */
+  /** Events received by all watches together. */
   events = 0;
   readonly #host: string;
   readonly #port: number;
@@ -21,7 +21,7 @@ export class IdleWatches {
     this.#port = Number(port);
   }
 
-  /** Resolves when each of them has begun. */
+  /** Resolves when all watches have started. */
   async open(queries: readonly string[]): Promise<void> {
     let next = 0;
     const lane = async (): Promise<void> => {
@@ -30,7 +30,7 @@ export class IdleWatches {
     await Promise.all(Array.from({ length: openingAtOnce }, lane));
   }
 
-  /** With resets: of a client that only closes its half, the node knows no more until it writes to it. */
+  /** Resets the connections. The node would notice a half-close only on its next write. */
   close(): void {
     for (const socket of this.#sockets.splice(0)) socket.resetAndDestroy();
   }

@@ -1,17 +1,17 @@
 /**
  * @module
- * Between an experiment and the thread that puts load on its nodes: what it shall do and what it saw.
+ * The options and messages between an experiment and its load thread.
  */
 
 /** Times are milliseconds of `now()`, the same clock in every thread of the process. */
 export interface LoadOptions {
   readonly urls: readonly string[];
-  /** Each writes one key after the other, over a connection of its own. */
+  /** The number of writers. Each writes new keys sequentially on its own connection. */
   readonly writers: number;
-  /** Each reads what was acknowledged, as fast as it is answered. */
+  /** The number of readers. Each reads acknowledged keys in a closed loop. */
   readonly readers: number;
   readonly prefix: string;
-  /** Of each writer after each write; default 0, as fast as it is answered. */
+  /** A writer's pause after each write. Default: 0. */
   readonly writePauseMs?: number;
 }
 
@@ -23,18 +23,18 @@ export interface Progress {
   readonly newestSentAt: number;
 }
 
-/** Everything that became of the load. Every key was written once, so an acknowledged one has one true value. */
+/** The results of the load. Every key is written once, so an acknowledged key has one correct value. */
 export interface LoadReport {
   readonly kind: "report";
   /** Names of the acknowledged keys: writer and sequence, in two arrays of one length. */
   readonly writer: Uint32Array;
   readonly sequence: Uint32Array;
-  /** When each acknowledged write was sent, and when it was answered. */
+  /** When each acknowledged write was sent, and when its response arrived. */
   readonly sentAt: Float64Array;
   readonly ackedAt: Float64Array;
-  /** Certainly not applied, as the node said or as the connection was refused. */
+  /** Writes that were certainly not applied: the node reported that, or the connection was refused. */
   readonly refused: number;
-  /** Timed out, or broken off: may have been applied. */
+  /** Writes that timed out or lost their connection, and may have been applied. */
   readonly unknown: number;
   readonly reads: number;
   readonly readsFailed: number;
@@ -49,7 +49,7 @@ export interface VerifyOptions {
   readonly sequence: Uint32Array;
 }
 
-/** Of one node: how many keys it answered wrongly or not at all, and one of them. */
+/** One node's result: how many keys were wrong or missing, with an example. */
 export interface Verdict {
   readonly url: string;
   readonly checked: number;

@@ -1,6 +1,6 @@
 /**
  * @module
- * The thread that writes and reads as fast as it is answered, and keeps the outcome of every write.
+ * The load thread: writes and reads in closed loops, and records the outcome of every write.
  */
 
 import { Agent } from "node:http";
@@ -9,10 +9,10 @@ import { sleep } from "../../../src/base/async/timer.ts";
 import { call } from "../http-call.ts";
 import { type FromLoad, keyOf, type LoadOptions, now, type ToLoad, valueOf } from "./load-protocol.ts";
 
-/** Longer than a node takes to answer 504. */
+/** Longer than a node takes to respond with 504. */
 const callTimeoutMs = 8_000;
 const progressMs = 10;
-/** After a failure, so that a dead node is not asked in a tight loop. */
+/** The pause after a failure, which avoids a tight loop against a dead node. */
 const failurePauseMs = 5;
 
 const options = workerData as LoadOptions;
@@ -40,13 +40,13 @@ async function write(writer: number): Promise<void> {
       acked.sentAt.push(sentAt);
       acked.ackedAt.push(now());
       newestSentAt = Math.max(newestSentAt, sentAt);
-      // Back to its own node, lest all writers gather at one that is about to fail.
+      // Return to the writer's own node, so that writers do not pile up on one that is about to fail.
       at = writer;
       if (options.writePauseMs !== undefined) await sleep(options.writePauseMs);
       continue;
     }
     const certain = answer === "refused" || (typeof answer === "object" && answer.body.includes('"not-applied"'));
-    counts[certain ? "refused" : "unknown"] += 1;
+    counts[certain ? "rejected" : "unknown"] += 1;
     at += 1;
     await sleep(failurePauseMs);
   }

@@ -32,22 +32,22 @@ export class Load {
     return (await until(withinMs, async () => (this.#newestSentAt > time ? true : undefined))) ?? false;
   }
 
-  /** Lets what is under way be answered, then tells everything. */
+  /** Waits for the requests in flight, then returns the report. */
   async stop(): Promise<LoadReport> {
     const stop: ToLoad = { kind: "stop" };
     this.#worker.postMessage(stop);
     return await this.#report;
   }
 
-  /** Ends the thread whatever it does. */
+  /** Terminates the thread immediately. */
   async terminate(): Promise<void> {
     await this.#worker.terminate();
   }
 }
 
 /**
- * Reads every acknowledged key on each node by itself (`level=stale`), once all have applied what any has.
- * Throws when they do not within 30 s.
+ * Waits until all nodes have applied the same index, then reads every acknowledged key from each node's own state
+ * (`level=stale`). Throws if they do not converge within 30 s.
  */
 export async function verifyOn(nodes: readonly StagedNode[], prefix: string, report: LoadReport): Promise<Verdict[]> {
   nodes[0]?.say(`reading every acknowledged write on ${nodes.map(({ id }) => id).join(", ")}`);

@@ -1,6 +1,6 @@
 /**
  * @module
- * Puts of new keys at a steady pace, as far as the node keeps up with it.
+ * Puts new keys at a fixed rate, as far as the node keeps up.
  */
 
 import { randomBytes } from "node:crypto";
@@ -12,12 +12,12 @@ export interface PacedPutsOptions {
   readonly prefix: string;
   readonly perSecond: number;
   readonly valueBytes: number;
-  /** Puts that wait for an answer; no more are sent. */
+  /** The limit on puts in flight. */
   readonly waitingMax: number;
 }
 
 const everyMs = 10;
-/** Longer than anything may take. */
+/** Longer than any allowed wait. */
 const timeoutMs = 60_000;
 
 export class PacedPuts {
@@ -30,12 +30,12 @@ export class PacedPuts {
   #sent = 0;
   /** Acknowledged. */
   done = 0;
-  /** Refused, or not known to be done. */
+  /** Rejected, or of unknown outcome. */
   failed = 0;
 
   constructor(options: PacedPutsOptions) {
     this.#options = options;
-    // Nodes compress what they keep: equal bytes would cost them nothing there.
+    // Random bytes, because nodes compress what they store.
     this.#value = randomBytes(options.valueBytes).toString("base64").slice(0, options.valueBytes);
     this.#timer = setInterval(() => this.#send(), everyMs);
   }
@@ -46,7 +46,7 @@ export class PacedPuts {
     this.#agent.destroy();
   }
 
-  /** What could not be sent for want of answers is not made up for. */
+  /** Puts that are skipped at the in-flight limit are not sent later. */
   #send(): void {
     const { perSecond, waitingMax } = this.#options;
     let due = Math.floor(((performance.now() - this.#sinceMs) * perSecond) / 1_000);

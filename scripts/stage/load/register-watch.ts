@@ -1,6 +1,6 @@
 /**
  * @module
- * One key that is written again and again, and read on every node: does any linearizable read go back in time?
+ * Writes one key repeatedly and reads it on every node, to detect stale linearizable reads.
  */
 
 import { sleep } from "../../../src/base/async/timer.ts";
@@ -9,7 +9,7 @@ import type { StagedNode } from "../stage.ts";
 export interface RegisterReport {
   readonly written: number;
   readonly reads: number;
-  /** Not answered with a value: an honest node that is cut off does that. */
+  /** Reads that returned no value, which is correct for a partitioned node. */
   readonly refused: number;
   readonly stale: number;
   readonly example: string | null;
@@ -24,7 +24,7 @@ export class RegisterWatch {
   readonly #nodes: readonly StagedNode[];
   readonly #done: Promise<unknown>;
   #stopping = false;
-  /** Of the newest acknowledged write. */
+  /** The revision of the latest acknowledged write. */
   #acknowledgedRevision = 0;
   #valueAt = new Map<number, string>();
   #written = 0;
@@ -60,7 +60,7 @@ export class RegisterWatch {
     }
   }
 
-  /** A read that begins after a write was answered shows that write, or a later one. */
+  /** A read that starts after a write was acknowledged must return that write or a later one. */
   async #read(node: StagedNode): Promise<void> {
     while (!this.#stopping) {
       const floor = this.#acknowledgedRevision;
@@ -72,7 +72,7 @@ export class RegisterWatch {
         const isOld = answer.modRevision < floor;
         if (isOld || (known !== undefined && known !== answer.body)) {
           this.#stale += 1;
-          this.#example ??= `${node.id} answered ${answer.body} of ${answer.modRevision} after ${floor} was acknowledged`;
+          this.#example ??= `${node.id} returned ${answer.body} of ${answer.modRevision} after ${floor} was acknowledged`;
         }
       }
       await sleep(betweenReadsMs);
@@ -97,6 +97,6 @@ async function ask(node: StagedNode, method: "GET" | "PUT", body?: string): Prom
     const modRevision = Number((response.headers.get("etag") ?? "").replaceAll('"', ""));
     return { status: response.status, body: await response.text(), modRevision };
   } catch {
-    return null; // No answer: nothing is known, and nothing is claimed.
+    return null; // No response, so there is nothing to check.
   }
 }

@@ -1,18 +1,18 @@
 /**
  * @module
- * What one measurement asks for, however the load is made.
+ * Describes one measurement, independent of the load tool.
  */
 
-/** `new`: each request a key of its own. `cycle`: 10 000 keys in turn. `none`: always the same path. */
+/** `new`: a new key for each request. `cycle`: 10 000 keys in rotation. `none`: always the same path. */
 export type KeyPattern = "new" | "cycle" | "none";
 
 export interface Scenario {
   /** `http://host:port`. */
   readonly origin: string;
   readonly method: "GET" | "PUT" | "POST";
-  /** Before the key's number. */
+  /** The part of the URL before the key's number. */
   readonly path: string;
-  /** After it. */
+  /** The part of the URL after the key's number. */
   readonly query: string;
   readonly keys: KeyPattern;
   /** Default `connections`. */
@@ -26,16 +26,16 @@ export interface Scenario {
 export const cycleKeys = 10_000;
 
 export interface Measurement {
-  /** Answers below 400. */
+  /** Responses with a status below 400. */
   readonly answered: number;
   readonly perSecond: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
-  /** Answers of 400 and above, and connections that failed. Any means that the figure says nothing. */
+  /** Responses with a status of 400 or more, and failed connections. Any failure invalidates the measurement. */
   readonly failed: number;
 }
 
-/** Runs a scenario over so many connections. `run` makes the keys of `new` differ between calls. */
+/** Runs a scenario. `run` makes the keys of `new` differ between calls. */
 export interface LoadTool {
   readonly name: string;
   measure(scenario: Scenario, run: number, seconds: number): Promise<Measurement>;
@@ -43,7 +43,7 @@ export interface LoadTool {
 
 export const connections = 64;
 
-/** First number of the keys of one run: runs do not meet. */
+/** The first key number of a run. The ranges of different runs do not overlap. */
 export function firstKey(run: number): number {
   return run * 100_000_000;
 }

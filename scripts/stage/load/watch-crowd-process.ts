@@ -1,6 +1,6 @@
 /**
  * @module
- * The process of `WatchCrowd`. It ends with the one that started it.
+ * The child process of `WatchCrowd`. It exits with its parent.
  */
 
 import { IdleWatches } from "./idle-watches.ts";

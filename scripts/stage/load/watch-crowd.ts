@@ -1,6 +1,6 @@
 /**
  * @module
- * Many watches in a process of their own, which end at one moment when it is killed.
+ * Many watches in a child process, so that killing it ends them all at once.
  */
 
 import { type ChildProcess, fork } from "node:child_process";
@@ -9,7 +9,7 @@ import { request as startRequest } from "node:http";
 import { fileURLToPath } from "node:url";
 import { now } from "./load-protocol.ts";
 
-/** What the process is told. */
+/** The arguments of the child process. */
 export interface CrowdOptions {
   readonly url: string;
   readonly watches: number;
@@ -26,7 +26,7 @@ export class WatchCrowd {
     this.#process = child;
   }
 
-  /** Resolves when each watch has begun. */
+  /** Resolves when all watches have started. */
   static async open(options: CrowdOptions): Promise<WatchCrowd> {
     const child = fork(program, [JSON.stringify(options)]);
     const ended = once(child, "exit").then(() => Promise.reject(new Error("the process with the watches has ended")));
@@ -43,7 +43,7 @@ export class WatchCrowd {
   }
 }
 
-/** The longest wait of clients that ask for `path` one after the other, each over a new connection and until it is answered 200. */
+/** Requests `path` repeatedly on new connections, and returns the longest time until a 200 response. */
 export async function longestWaitFor(url: string, path: string): Promise<number> {
   const beganAt = now();
   let longestMs = 0;
@@ -57,7 +57,7 @@ export async function longestWaitFor(url: string, path: string): Promise<number>
   return longestMs;
 }
 
-/** Resolves with the head of the answer, and closes the connection; 0 without one. */
+/** Resolves with the response status and closes the connection; 0 without a response. */
 function statusOf(url: string): Promise<number> {
   return new Promise((resolve) => {
     const request = startRequest(url, { agent: false, timeout: answeredMsMax }, ({ statusCode = 0 }) => {

@@ -1,6 +1,6 @@
 /**
  * @module
- * Load by wrk, one thread: the cheapest there is, so that most of the machine is left to what is measured.
+ * Generates load with wrk on one thread. It is the cheapest tool, which leaves most of the CPU to the nodes.
  */
 
 import { writeFileSync } from "node:fs";

@@ -1,18 +1,18 @@
 /**
  * @module
- * What waits for an answer, by id, on a path where thousands come and go each second.
+ * A map from ids to pending requests, for paths that add and remove thousands each second.
  *
- * A plain Map would keep memory from the garbage collector. When V8 replaces a Map's table by a new one, the old one keeps
- * its values and a reference to the new one. Once any table of this chain has been promoted, it keeps all that follow, and
- * the requests in them, until the whole heap is marked. Here the Map holds numbers only, and values are cleared in place.
+ * A plain Map would retain garbage. When V8 replaces a Map's table, the old table keeps its values and a reference to
+ * the new one. Once any table of this chain is promoted to the old generation, it retains all later tables, and the
+ * requests in them, until the next full collection. Here the Map holds only numbers, and values are cleared in place.
  */
 
-/** Entries by a number that is used once; values in the order in which they were added. */
+/** A map whose numeric ids are each used once. Iterates in insertion order. */
 export class ById<Value> {
-  /** Where in `#values` an id's value is. */
+  /** Each id's slot in `#values`. */
   readonly #places = new Map<number, number>();
   readonly #values: (Value | undefined)[] = [];
-  /** Places without a value. */
+  /** Empty slots. */
   readonly #free: number[] = [];
 
   get size(): number {
@@ -35,7 +35,7 @@ export class ById<Value> {
     this.#places.set(id, place);
   }
 
-  /** False when there is none. */
+  /** Returns false if the id is not in the map. */
   delete(id: number): boolean {
     const place = this.#places.get(id);
     if (place === undefined) return false;
@@ -45,7 +45,7 @@ export class ById<Value> {
     return true;
   }
 
-  /** Entries may be deleted meanwhile. */
+  /** Entries may be deleted during iteration. */
   *values(): Generator<Value> {
     for (const place of this.#places.values()) {
       const value = this.#values[place];

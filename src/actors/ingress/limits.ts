@@ -1,6 +1,6 @@
 /**
  * @module
- * The bounds of the ingress actor that nobody needs to choose.
+ * The limits of the ingress actor that are not configurable.
  */
 
 import type { GatheringLimits } from "./writes/group-commit.ts";
@@ -11,7 +11,7 @@ const mebibyte = 1024 * 1024;
 interface IngressDefaults {
   readonly inputsPerTurnMax: number;
   readonly tickMs: number;
-  /** What is pending when the node stops may still finish for so long. */
+  /** How long pending requests have to finish when the node stops. */
   readonly stopGraceMs: number;
   readonly pendingBytesMax: number;
   readonly proposedBytesMax: number;

@@ -1,6 +1,6 @@
 /**
  * @module
- * What one turn of ingress wants done, gathered while it runs.
+ * Collects the effects of one ingress step.
  */
 
 import type { ErrorCode } from "../../base/errors/codes.ts";
@@ -12,11 +12,11 @@ import type { Waits } from "./waits.ts";
 export interface Answer {
   readonly ticket: Ticket;
   readonly outcome: Outcome;
-  /** Null for a request that was never handed to raft, or is not watched on its way. */
+  /** Null for a request that was never sent to raft, or whose stages are not timed. */
   readonly milestones: Milestones | null;
 }
 
-/** Open the state in that directory, read from it, close the one before; then say `viewOpened`. */
+/** Effect: open the state in that directory, switch reads to it, close the previous one, then input `viewOpened`. */
 export interface OpenView {
   readonly generation: number;
   readonly path: string;
@@ -24,7 +24,7 @@ export interface OpenView {
 
 export interface Effects {
   readonly answers: readonly Answer[];
-  /** One frame, in this order. */
+  /** Sent as one frame, in this order. */
   readonly toRaft: readonly IngressToRaft[];
   readonly toStore: readonly IngressToStore[];
   readonly openView: OpenView | null;
@@ -32,7 +32,7 @@ export interface Effects {
 
 const readable: Outcome = { kind: "readable" };
 
-/** Whoever answers a request ends its wait. */
+/** Responding to a request also removes it from `Waits`. */
 export class Outbox {
   readonly #waits: Waits;
   answers: Answer[] = [];
@@ -46,7 +46,7 @@ export class Outbox {
     this.#waits = waits;
   }
 
-  /** Proposals of commands and of members share their ids. */
+  /** Proposals of commands and of membership changes share one id sequence. */
   nextProposalId(): number {
     return ++this.#lastProposalId;
   }
@@ -65,11 +65,11 @@ export class Outbox {
   }
 
   take(): Effects {
-    const taken = { answers: this.answers, toRaft: this.toRaft, toStore: this.toStore, openView: this.openView };
+    const effects: Effects = { answers: this.answers, toRaft: this.toRaft, toStore: this.toStore, openView: this.openView };
     this.answers = [];
     this.toRaft = [];
     this.toStore = [];
     this.openView = null;
-    return taken;
+    return effects;
   }
 }

@@ -1,6 +1,6 @@
 /**
  * @module
- * What the parts of the ingress actor share: its bounds, how the node is, and where effects go.
+ * What the components of the ingress actor share: its limits, the node's status, and the outbox.
  */
 
 import type { LeadershipChanged, MemberHealth, SpaceChanged, StateMismatch } from "../protocol/ingress-raft.ts";
@@ -11,37 +11,42 @@ import type { GatheringLimits } from "./writes/group-commit.ts";
 export interface IngressLimits {
   readonly nodeId: string;
   readonly origin: number;
-  /** Requests that wait for an answer; more are refused. */
+  /** Maximum requests that wait for a response; more are rejected. */
   readonly pendingRequestsMax: number;
-  /** Commands that raft has and that are not applied yet; more waits here. */
+  /** Maximum commands that were proposed to raft and are not applied yet; more are queued here. */
   readonly proposalsInFlightMax: number;
-  /** Encoded commands that wait for an answer; more are refused. */
+  /** Maximum bytes of encoded commands that wait for a response; more are rejected. */
   readonly pendingBytesMax: number;
-  /** The part of them that raft has and whose fate is open: with so many, nothing more is proposed. */
+  /** Maximum bytes of proposed commands with an undecided outcome. At this limit nothing more is proposed. */
   readonly proposedBytesMax: number;
-  /** A write that waits so long for others ahead of it is refused, while raft takes writes: late answers help nobody. */
+  /**
+   * A write that is queued behind others for this long, while raft accepts writes, is rejected: a late response is
+   * useless.
+   */
   readonly queuedMsMax: number;
-  /** Commands of one proposal; at least one goes. */
+  /** Maximum bytes of commands in one proposal. A proposal always has at least one command. */
   readonly slabBytesMax: number;
-  /** How long commands wait for company before they are proposed. */
+  /** How long commands wait for others before they are proposed. */
   readonly gathering: GatheringLimits;
-  /** Whether reads by lease are asked for as such; else they are linearizable ones. */
+  /** Whether lease reads are enabled. If not, they run as linearizable reads. */
   readonly leaseReads: boolean;
-  /** Of a node that founds its cluster: the peers that it was told of. Without enough of them it takes no requests for data. */
+  /**
+   * At a bootstrap node: the number of peers that it was given. It serves no data requests until enough have joined.
+   */
   readonly peersAwaited: number;
 }
 
-/** How this node is, as every part of the actor sees it during a turn. */
+/** The node's status, as every component of the actor sees it during a step. */
 export interface NodeView {
   nowMs: number;
   appliedIndex: number;
   revision: number;
-  /** Of the last entry that is known to be applied. */
+  /** The term of the last entry that is known to be applied. */
   appliedTerm: number;
   /** Whether the state can be read. */
   readable: boolean;
   leadership: LeadershipChanged;
-  /** Raised here: by the leader, about the members that it knows. */
+  /** State mismatches of members that this node has detected as leader. */
   alarms: readonly StateMismatch[];
   space: SpaceChanged;
   /** Empty unless this node is the leader. */

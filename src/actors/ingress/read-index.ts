@@ -1,9 +1,9 @@
 /**
  * @module
- * Reads that wait: for a read index from the leader, for the state to reach it, for a revision (dissertation §6.4).
+ * Reads that wait: for a read index from the leader, for the state to reach it, or for a revision (dissertation §6.4).
  *
- * All reads that wait share one round, those for which the leader's lease will do another. A read joins only a round that
- * is asked after it arrived.
+ * All waiting linearizable reads share one round, and lease reads share another. A read joins only a round that starts
+ * after it arrived.
  */
 
 import type { ErrorCode } from "../../base/errors/codes.ts";
@@ -12,16 +12,16 @@ import type { Parts } from "./parts.ts";
 import { type Milestones, shuttingDown, Ticket } from "./request.ts";
 import type { Holder, Wait } from "./waits.ts";
 
-/** Rounds of each kind under way; with two, reads that arrive during one need not wait for its end. */
+/** Maximum rounds of each kind in flight. With two, reads that arrive during one round need not wait for its end. */
 const roundsMax = 2;
-/** A round without an answer for so long is asked again: its question may have been lost on the way to the leader. */
+/** A round without a response for this long is retried: its request may have been lost on the way to the leader. */
 const roundPatienceMs = 1000;
 
 interface PendingRead extends Wait {
   readonly minRevision: number;
-  /** Called instead of an answer. */
+  /** Set for a barrier: called instead of sending a response. */
   readonly onReached: (() => void) | null;
-  /** Whether all it still lacks is a revision. */
+  /** Whether it waits only for `minRevision`. */
   behind: boolean;
   settled: boolean;
   /** The round that it is or was part of. */
@@ -33,7 +33,7 @@ export interface Barrier {
   cancel(): void;
 }
 
-/** Reads that are asked about in the same words. */
+/** The reads of one kind, which use the same request to raft. */
 interface Lane {
   readonly ask: "readIndex" | "leaseRead";
   waiting: PendingRead[];
@@ -55,14 +55,14 @@ export class ConfirmedReads implements Holder {
   #granted: { readonly readIndex: number; readonly reads: readonly PendingRead[] }[] = [];
   #behind: PendingRead[] = [];
   #lastReadId = 0;
-  /** A round was refused: none is asked until something changes or a tick passes. */
+  /** Set when a round was rejected: no round starts until leadership changes or a tick passes. */
   #blocked = false;
 
   constructor(parts: Parts) {
     this.#parts = parts;
   }
 
-  /** For the end of rounds, also of those whose reads nobody waits for any more. */
+  /** Whether any round is in flight, even one whose reads were all cancelled. */
   get isAsking(): boolean {
     return this.#rounds.size > 0;
   }
@@ -81,7 +81,7 @@ export class ConfirmedReads implements Holder {
     this.#take(ticket, lane, minRevision, deadlineMs);
   }
 
-  /** Without a lane, a read only waits for its revision. */
+  /** With a null queue, the read waits only for its revision. */
   #take(ticket: Ticket, lane: Lane | null, minRevision: number, deadlineMs: number): void {
     const read: PendingRead = {
       ticket,
@@ -99,11 +99,12 @@ export class ConfirmedReads implements Holder {
       return;
     }
     this.#behind.push(read);
-    // It needs no answer. But a question lets this node hear at once of what is committed, not with the next heartbeat.
+    // It needs no read index. But requesting one tells this node the commit index now, instead of with the next
+    // heartbeat.
     if (minRevision > this.#parts.node.revision) this.#linearizable.waiting.push(read);
   }
 
-  /** Calls back, unless it is cancelled, once everything is applied here that was answered anywhere before now. */
+  /** Calls back, unless cancelled, once this node has applied everything that any node acknowledged before now. */
   barrier(onReached: () => void): Barrier {
     const read: PendingRead = {
       ticket: new Ticket(),
@@ -157,7 +158,7 @@ export class ConfirmedReads implements Holder {
     this.#blocked = false;
   }
 
-  /** Answers what the state has reached, and asks for the next round. */
+  /** Responds to the reads that the state has caught up with, and starts the next round. */
   flush(): void {
     if (this.#parts.node.leadership.removed) this.#refuseUnconfirmed();
     if (this.#granted.length > 0) this.#reachIndex();
@@ -166,7 +167,7 @@ export class ConfirmedReads implements Holder {
     this.#ask(this.#byLease);
   }
 
-  /** This node was removed: no leader confirms anything for it, and what it has grows old. */
+  /** This node was removed: no leader confirms its reads, and its state goes stale. */
   #refuseUnconfirmed(): void {
     const { out, node, waits } = this.#parts;
     const detail =
@@ -222,7 +223,7 @@ export class ConfirmedReads implements Holder {
     lane.waiting = [];
     if (reads.length === 0) return;
     const readId = ++this.#lastReadId;
-    const round = { lane, reads, askedAtMs: node.nowMs, takenAtMs: 0, decidedAtMs: 0 };
+    const round: Round = { lane, reads, askedAtMs: node.nowMs, takenAtMs: 0, decidedAtMs: 0 };
     for (const read of reads) read.round = round;
     this.#rounds.set(readId, round);
     lane.underWay += 1;
@@ -260,12 +261,12 @@ export class ConfirmedReads implements Holder {
   }
 }
 
-/** The round as milestones of what is answered in this turn. */
+/** Stamps the round with this step's time, and returns it as the milestones of a response. */
 function decided(round: Round | null, nowMs: number): Milestones | null {
   if (round !== null) round.decidedAtMs = nowMs;
   return round;
 }
 
 function behindDetail(wanted: number, applied: number): string {
-  return applied < wanted ? `this node stands at revision ${applied}, not yet at ${wanted}` : "the state is not open";
+  return applied < wanted ? `this node is at revision ${applied}, not yet at ${wanted}` : "the state is not open";
 }

@@ -13,12 +13,12 @@ export interface JoiningMember {
   readonly httpAddr: string;
   /** `host:port`. */
   readonly raftAddr: string;
-  /** Empty when the request does not say. */
+  /** Empty if the request omits it. */
   readonly incarnation: string;
   readonly joinsAs: "voter" | "learner";
 }
 
-/** What an operator, or a node itself, wants of the members. */
+/** A membership change, requested by an operator or by a node itself. */
 export type MemberChange = MemberEdit & {
   /** The node whose certificate authenticated the request, if any. */
   readonly caller?: string;
@@ -31,10 +31,10 @@ export type MemberEdit =
   | {
       readonly kind: "update";
       readonly nodeId: string;
-      /** Null stays as it is. */
+      /** Null leaves the address unchanged. */
       readonly httpAddr: string | null;
       readonly raftAddr: string | null;
-      /** Of the directory whose member is meant; empty when the request does not say. */
+      /** The incarnation of the member's data directory; empty if the request omits it. */
       readonly incarnation: string;
     };
 
@@ -46,25 +46,25 @@ export type IngressRequest =
       readonly idempotency?: Idempotency;
       readonly redirect: boolean;
     }
-  /** All that come in one turn are one command. */
+  /** All keep-alives of one step are combined into one command. */
   | { readonly kind: "keepAlive"; readonly leaseId: number; readonly redirect: boolean }
   | {
       readonly kind: "read";
-      /** Whether any past state will do, as long as it has reached `minRevision`. */
+      /** Whether a stale state is acceptable, as long as it has reached `minRevision`. */
       readonly stale: boolean;
       readonly minRevision: number;
       readonly redirect: boolean;
     }
-  /** As a read that is not stale, but the leader's lease will do. */
+  /** Like a linearizable read, but it may rely on the leader's lease. */
   | { readonly kind: "leaseRead"; readonly minRevision: number; readonly redirect: boolean }
-  /** Readable once the cluster's settings are known here as of that entry of the log. */
+  /** Readable once this node has the cluster metadata as of that log index. */
   | { readonly kind: "settings"; readonly index: number }
   /** Readable once this node has read its term and revision from disk. */
   | { readonly kind: "started" }
   | {
       readonly kind: "changeMembers";
       readonly change: MemberChange;
-      /** How long a learner that nobody can reach is waited for. */
+      /** How long to wait for an unreachable learner. */
       readonly reachMsMax: number;
     }
   | { readonly kind: "transfer"; readonly nodeId: string }
@@ -72,27 +72,27 @@ export type IngressRequest =
 
 export type Outcome =
   | { readonly kind: "applied"; readonly revision: number; readonly result: Result }
-  /** The state of this node is recent enough: it is to be read now. */
+  /** This node's state is recent enough, and can be read now. */
   | { readonly kind: "readable" }
   | { readonly kind: "redirect"; readonly httpAddr: string }
-  /** `created`: a member is there that was not before. */
+  /** `created`: the change added a new member. */
   | { readonly kind: "done"; readonly body: object; readonly created: boolean }
   | Refusal;
 
 /**
- * How far requests that went to raft together have come, in `performance.now()` of this thread; 0: not yet. One object for
- * all of them, so that none pays for being watched.
+ * The stage times of requests that went to raft together, in `performance.now()` of this thread; 0 for a stage not
+ * reached yet. They share one object, so timing costs nothing per request.
  */
 export interface Milestones {
-  /** They were handed to raft. */
+  /** When they were sent to raft. */
   readonly askedAtMs: number;
-  /** Raft had answered: the leader has them in its log, or has confirmed them as reads. */
+  /** When raft responded: the leader has appended the writes, or confirmed the reads. */
   readonly takenAtMs: number;
-  /** The turn in which those were decided that are answered now. */
+  /** The time of the step that decided the requests that get their response now. */
   readonly decidedAtMs: number;
 }
 
-/** One thing that has to hold before `/readyz` is 200. */
+/** One condition that must hold for `/readyz` to return 200. */
 export interface ReadinessCheck {
   readonly name: string;
   readonly ok: boolean;
@@ -111,13 +111,16 @@ export function refusal(code: ErrorCode, detail: string): Refusal {
 
 export const shuttingDown: Refusal = refusal("SHUTTING_DOWN", "this node is shutting down");
 
-/** For one request. Who waits for the outcome extends it; a plain one is for work that no client waits for. */
+/**
+ * Used for one request. A caller that needs the outcome extends it; a plain ticket is for work that no client waits
+ * for.
+ */
 export class Ticket {
-  /** Where it stands in `Waits`, which alone sets it; -1 while it does not. */
+  /** The ticket's slot in `Waits`, which alone sets it; -1 while it is not waiting. */
   place = -1;
-  /** Higher for those that came into `Waits` later. */
+  /** Increases with the order of arrival in `Waits`. */
   arrival = 0;
 
-  /** Called at most once, after the turn that has decided the request. That may follow its cancellation. */
+  /** Called at most once, after the step that decided the request. May be called after a cancellation. */
   onOutcome(_outcome: Outcome, _milestones: Milestones | null): void {}
 }

@@ -1,24 +1,28 @@
 /**
  * @module
- * The cluster's settings as this node knows them: tokens and cache groups, all in memory.
+ * This node's in-memory copy of the cluster metadata: tokens and cache groups.
  *
- * They are current for every entry whose result is known here. Whoever was told that one is made finds it at that node.
+ * It is current for every entry whose result has arrived here. So once a node has acknowledged a change, its clients
+ * see that change there.
  */
 
 import { type SettingSpace, settingSpaces } from "../../kv/rows/keys.ts";
 import type { Setting } from "../../kv/setting.ts";
 import type { SettingsChanged } from "../protocol/store-ingress.ts";
 
-/** What the rooms see of them. */
+/** Read-only access to the metadata, for request handlers. */
 export interface SettingsView {
-  /** Whether the state has been read: before that there seem to be none. */
+  /** Whether the metadata has been loaded from the state. Until then it appears empty. */
   readonly isKnown: boolean;
-  /** They are as of this entry. */
+  /** The log index that the metadata reflects. */
   readonly appliedIndex: number;
   get(space: SettingSpace, name: string): Setting | undefined;
-  /** By names, in no order. */
+  /** Keyed by name, unordered. */
   list(space: SettingSpace): ReadonlyMap<string, Setting>;
-  /** `listener` is called after each change of that kind, and once when all are known anew. Gives what ends it. */
+  /**
+   * Calls `listener` after each change in that space, and once after a full reload. Returns a function that
+   * unsubscribes.
+   */
   onChange(space: SettingSpace, listener: () => void): () => void;
 }
 
@@ -47,7 +51,7 @@ export class Settings implements SettingsView {
     for (const [space, name, value, index] of settings) {
       const text = settingText(name);
       if (value === null) this.#spaces[space].delete(text);
-      // Copies: what came with them in one frame may be large.
+      // Copy the bytes: a view would retain the frame, which may be large.
       else this.#spaces[space].set(text, { space, name: new Uint8Array(name), value: new Uint8Array(value), index });
       changed.add(space);
     }
@@ -57,7 +61,7 @@ export class Settings implements SettingsView {
   }
 }
 
-/** The name of a setting as text. Names are made of text, so nothing is lost. */
+/** Decodes an item's name. Names are UTF-8, so this is lossless. */
 function settingText(name: Uint8Array): string {
   return Buffer.from(name.buffer, name.byteOffset, name.length).toString();
 }

@@ -1,7 +1,7 @@
 /**
  * @module
- * The ingress actor as a step function: what clients ask and what raft and store say goes in, answers and messages
- * come out. No thread, socket or clock is in here.
+ * The ingress actor as a step function. Client requests and messages from raft and the store go in; responses and
+ * messages come out. It uses no thread, socket or clock.
  */
 
 import { unreachable } from "../../base/errors/assert.ts";
@@ -29,7 +29,7 @@ import { KeepAlives } from "./writes/keep-alives.ts";
 import { Proposals } from "./writes/proposals.ts";
 
 export type IngressInput =
-  /** `deadlineMs` is of the clock that `Seen.nowMs` reads. A ticket is never used twice. */
+  /** `deadlineMs` is on the clock of `Observed.nowMs`. A ticket is never used twice. */
   | {
       readonly kind: "request";
       readonly ticket: Ticket;
@@ -41,25 +41,25 @@ export type IngressInput =
   | { readonly kind: "store"; readonly messages: readonly StoreToIngress[] }
   /** Reads go to that generation now, and older ones are closed. */
   | { readonly kind: "viewOpened"; readonly generation: number }
-  /** More is to be seen on the board than when the last turn began. */
+  /** The shared counters have advanced since the last step started. */
   | { readonly kind: "stateMoved" }
-  /** `wakeAtMs` has come. */
+  /** `wakeAtMs` was reached. */
   | { readonly kind: "woken" }
   | { readonly kind: "tick" }
-  /** Everything pending is to be settled by then. */
+  /** All pending requests must be settled by the deadline. */
   | { readonly kind: "stop"; readonly deadlineMs: number };
 
-/** What the owner sees when a turn begins. */
+/** The clock and the shared counters at the start of a step. */
 export interface Seen {
   /** Monotonic. */
   readonly nowMs: number;
-  /** The board's: at least this much is applied and readable. */
+  /** From the shared counters: at least this index is applied and readable. */
   readonly appliedIndex: number;
   readonly revision: number;
 }
 
 export class Ingress {
-  /** Of the cluster, as far as they are known here. */
+  /** This node's copy of the cluster metadata. */
   readonly settings: Settings = new Settings();
   readonly #limits: IngressLimits;
   readonly #node: NodeView;
@@ -121,7 +121,7 @@ export class Ingress {
     });
   }
 
-  /** As of the last turn. */
+  /** The node's status as of the last step. */
   get node(): Readonly<NodeView> {
     return this.#node;
   }
@@ -131,32 +131,32 @@ export class Ingress {
     return this.#startWaits.isStarted;
   }
 
-  /** Whether this node has founded a cluster that it may still give up for an older one. */
+  /** Whether this node has bootstrapped a cluster that it may still abandon for an older one. */
   get isFounding(): boolean {
     return this.#founding.isAlone;
   }
 
-  /** Requests that wait for an answer, and writes whose fate is open though nobody waits for them any more. */
+  /** The number of requests that wait for a response, plus cancelled writes whose outcome is still undecided. */
   get pending(): number {
     return this.#waits.size;
   }
 
-  /** Whether anything here may run out of time, or is to be tried again: then it needs ticks. */
+  /** Whether anything may time out or need a retry. If so, the actor needs ticks. */
   get isWaiting(): boolean {
     return this.#waits.size > 0 || this.#reads.isAsking;
   }
 
-  /** Commands that raft has and that are not known to be applied or lost. */
+  /** The number of proposed commands that are not known to be applied or lost. */
   get inFlight(): number {
     return this.#writes.inFlight;
   }
 
-  /** Whether something waits for the state to move on: then nothing is held back, and every batch is heard of. */
+  /** Whether a request waits for the state to advance. If so, the store reports every batch without delay. */
   get awaitsState(): boolean {
     return this.#writes.inFlight > 0 || this.#reads.awaitsState;
   }
 
-  /** When another turn is due although nothing happens, on the clock of `Seen.nowMs`; 0 for never. */
+  /** When the next step is due without any input, on the clock of `Observed.nowMs`; 0 for never. */
   get wakeAtMs(): number {
     return this.#writes.wakeAtMs;
   }
@@ -192,7 +192,7 @@ export class Ingress {
         return;
       case "stateMoved":
       case "woken":
-        // `Seen` says it, and the end of the turn does what waited for it.
+        // `Observed` carries the change, and the end of the step handles the requests that waited for it.
         return;
       case "tick":
         return this.#onTick();

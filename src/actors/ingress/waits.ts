@@ -1,30 +1,33 @@
 /**
  * @module
- * The one table of what waits in the ingress actor: for whom, until when, and which part of the actor holds it.
+ * The one table of requests that wait in the ingress actor: each one's ticket, deadline, and the component that holds
+ * it.
  */
 
 import { assert } from "../../base/errors/assert.ts";
 import type { Ticket } from "./request.ts";
 
-/** What a holder keeps of a request says more. */
+/** Each holder extends this with its own state for the request. */
 export interface Wait {
   readonly ticket: Ticket;
   readonly deadlineMs: number;
   readonly holder: Holder;
 }
 
-/** A part of the actor in which requests wait. It is given back its own waits, which have left the table. */
+/**
+ * A component of the actor in which requests wait. Its callbacks receive its own waits, already removed from the table.
+ */
 export interface Holder {
-  /** The client is gone. */
+  /** The client has disconnected. */
   onCancelled(wait: Wait): void;
-  /** The time is over, and an answer is due. `stopping`: it is the node's time. */
+  /** The deadline has passed, and the holder must respond. `stopping`: it is the node's shutdown deadline. */
   onDeadline(wait: Wait, stopping: boolean): void;
 }
 
 export class Waits {
-  /** Each at the place that its ticket names. The last one fills the gap of one that leaves. */
+  /** Indexed by `Ticket.slot`. A removal moves the last wait into the gap. */
   readonly #waits: Wait[] = [];
-  /** Or sooner. */
+  /** A lower bound: the wait with this deadline may have ended since. */
   #earliestDeadlineMs = Number.POSITIVE_INFINITY;
   #arrivals = 0;
 
@@ -34,7 +37,7 @@ export class Waits {
 
   add(wait: Wait): void {
     const { ticket, deadlineMs } = wait;
-    assert(!this.has(ticket), "a request waits in one place at a time");
+    assert(!this.has(ticket), "a request waits in one holder at a time");
     ticket.place = this.#waits.push(wait) - 1;
     ticket.arrival = ++this.#arrivals;
     if (deadlineMs < this.#earliestDeadlineMs) this.#earliestDeadlineMs = deadlineMs;
@@ -44,12 +47,12 @@ export class Waits {
     return ticket.place >= 0;
   }
 
-  /** In the order in which they came. Looks at the whole table. */
+  /** Returns the holder's waits in arrival order. Scans the whole table. */
   heldBy(holder: Holder): readonly Wait[] {
     return this.#waits.filter((wait) => wait.holder === holder).sort(byArrival);
   }
 
-  /** Whoever answers a request ends its wait by that (`Outbox`). */
+  /** Removes the wait. `Outbox` calls this for every response. */
   end(ticket: Ticket): void {
     if (!this.has(ticket)) return;
     const last = this.#waits.pop();
@@ -66,13 +69,13 @@ export class Waits {
     wait?.holder.onCancelled(wait);
   }
 
-  /** No request waits longer than to `stopDeadlineMs`. */
+  /** Times out the overdue waits. No request waits beyond `stopDeadlineMs`. */
   onTick(nowMs: number, stopDeadlineMs: number): void {
     if (nowMs < Math.min(this.#earliestDeadlineMs, stopDeadlineMs)) return;
     const stopping = nowMs >= stopDeadlineMs;
     const late = this.#waits.filter(({ deadlineMs }) => stopping || nowMs >= deadlineMs);
     for (const wait of late.sort(byArrival)) {
-      // The end of one may have ended another.
+      // An earlier callback may have ended this wait.
       if (this.#waitOf(wait.ticket) !== wait) continue;
       this.end(wait.ticket);
       wait.holder.onDeadline(wait, stopping);

@@ -1,10 +1,9 @@
 /**
  * @module
- * The log actor as a step function: what raft asked for and what the disk has done, into what to do next.
+ * The log actor as a step function: from raft's requests and the disk's results to the next effects.
  *
- * Order: everything takes effect in the order in which raft sent it. At most one write is under way. What arrives
- * meanwhile gathers and becomes one write, up to the next read. A read has to see what was asked before it, and nothing
- * after.
+ * Requests take effect in the order in which raft sent them. At most one write is in flight. Changes that arrive
+ * meanwhile are combined into one write, up to the next read. A read must see all earlier changes, and no later ones.
  */
 
 import { assert } from "../../base/errors/assert.ts";
@@ -13,53 +12,53 @@ import { decodePacked, encodePacked, type PackedEntry } from "../../storage/form
 import type { LogContents, LogOperation, LogRange } from "../../storage/log/log-storage.ts";
 import type { LogRead, LogToRaft, RaftToLog, ReadLog, RememberThis } from "../protocol/raft-log.ts";
 
-/** What has happened to the actor. */
+/** An input of the log actor. */
 export type LogInput =
   | { readonly kind: "received"; readonly message: RaftToLog }
-  /** The write under way is durable; the log takes `bytes` now. */
+  /** The write in flight is durable. `bytes` is the log's new size. */
   | { readonly kind: "written"; readonly bytes: number }
   | { readonly kind: "entriesRead"; readonly from: number; readonly entries: readonly PackedEntry[] }
-  /** A sweep is done; `more` when something may be left that no longer counts. */
+  /** A sweep is done. `more`: whether obsolete segments may remain. */
   | { readonly kind: "swept"; readonly more: boolean }
-  /** What raft wanted remembered is durable, or could not be written: then it is tried again, later. */
+  /** The peer records are durable, or their write failed and is retried. */
   | { readonly kind: "remembered"; readonly id: number }
   | { readonly kind: "notRemembered"; readonly message: RememberThis }
-  /** The disk has failed: the node ends, and nothing that was asked is answered any more. */
+  /** The disk has failed. The node stops, and no request gets a response. */
   | { readonly kind: "failed"; readonly cause: unknown };
 
-/** What to do, in this order: answer; begin the reads, then the write; sweep when there is time. */
+/** What to do, in this order: send the replies, start the reads, start the write, and sweep when there is time. */
 export interface LogEffects {
   readonly reads: readonly LogRange[];
-  /** One synced write; answered by `written`. */
+  /** One synced write. Its result is `written`. */
   readonly write: readonly LogOperation[] | null;
   readonly replies: readonly LogToRaft[];
-  /** Answered by `swept`. */
+  /** Whether to delete an obsolete segment. Its result is `swept`. */
   readonly sweep: boolean;
-  /** Beside the log: waits for nothing there. Answered by `remembered` or `notRemembered`. */
+  /** Peer records to write, independently of the log. The result is `peerRecordsSaved` or `peerRecordsNotSaved`. */
   readonly remember: RememberThis | null;
   readonly failure: { readonly cause: unknown } | null;
 }
 
 export interface LogActorOptions {
-  /** Bytes of packed entries that one write takes together; at least one append goes. */
+  /** The most bytes of packed entries in one write. A write always includes at least one append. */
   readonly writeBytesMax: number;
-  /** Raft is told the size when it has moved by this much. */
+  /** The log's size is reported to raft when it has changed by more than this. */
   readonly sizeStepBytes: number;
 }
 
-/** A leader whose disk acknowledges nothing for two election timeouts is taken to hang: so no single write may take as long. */
+/** Writes are small, because a leader whose disk acknowledges nothing for two election timeouts counts as hung. */
 export const logActorOptions: LogActorOptions = { writeBytesMax: 4 * 1024 * 1024, sizeStepBytes: 1024 * 1024 };
 
 type Change = Exclude<RaftToLog, ReadLog | RememberThis>;
 
-/** Owned by whoever steps it, changed by `turn` only. */
+/** The actor's state. Only `step` changes it. */
 export interface LogActor {
   readonly options: LogActorOptions;
-  /** Not begun yet, in order of arrival. Bounded by what the core has unpersisted. */
+  /** Requests that have not started, in order of arrival. Bounded by the core's unpersisted entries. */
   waiting: Exclude<RaftToLog, RememberThis>[];
-  /** What the write under way will have done; null when none is. */
+  /** The changes of the write in flight; null if there is none. */
   writing: readonly Change[] | null;
-  /** The newest to be remembered that is not being written yet, and whether another one is. */
+  /** The newest peer records that wait to be written, and whether a write of peer records is in flight. */
   toRemember: RememberThis | null;
   isRemembering: boolean;
   sweeping: boolean;
@@ -71,7 +70,7 @@ export interface LogActor {
 
 const nothing: LogEffects = { reads: [], write: null, replies: [], sweep: false, remember: null, failure: null };
 
-/** An actor whose log has just been opened, and what it says first. */
+/** Creates the actor for a log that was just opened, and its first effects. */
 export function createLogActor(
   contents: LogContents,
   options: LogActorOptions,
@@ -95,7 +94,7 @@ export function createLogActor(
     writing: null,
     toRemember: null,
     isRemembering: false,
-    // A process that ended may have left a sweep unfinished.
+    // An earlier process may have left a sweep unfinished.
     sweeping: true,
     isDirty: true,
     reportedBytes: bytes,
@@ -104,7 +103,7 @@ export function createLogActor(
   return { actor, effects: { ...nothing, replies: [opened, { kind: "size", bytes }], sweep: true } };
 }
 
-/** Takes in what has happened and says what to do next. Moves `actor` on. */
+/** Applies the inputs to `actor`, and returns the effects. */
 export function turn(actor: LogActor, inputs: readonly LogInput[]): LogEffects {
   const replies: LogToRaft[] = [];
   for (const input of inputs) {
@@ -138,7 +137,7 @@ function onInput(actor: LogActor, input: Exclude<LogInput, { kind: "failed" }>):
     case "entriesRead":
       return [answerRead(input.from, input.entries)];
     case "swept":
-      assert(actor.sweeping, "a sweep is answered once");
+      assert(actor.sweeping, "a sweep completes once");
       actor.sweeping = false;
       actor.isDirty = input.more;
       return [];
@@ -155,7 +154,7 @@ function beginRemembering(actor: LogActor): RememberThis | null {
   return toRemember;
 }
 
-/** Answers every change of the write, in the order in which they were asked. */
+/** Responds to every change of the write, in request order. */
 function onWritten(actor: LogActor, bytes: number): readonly LogToRaft[] {
   assert(actor.writing !== null, "a write is answered once");
   const replies: LogToRaft[] = [];
@@ -187,7 +186,7 @@ function answerRead(from: number, entries: readonly PackedEntry[]): LogRead {
   return { kind: "entriesRead", from, entries: encodePacked(entries) };
 }
 
-/** Takes from what waits as much as may begin now: nothing while a write is under way, else reads up to one write. */
+/** Starts waiting requests: none while a write is in flight; otherwise the leading reads, then one write. */
 function begin(actor: LogActor): Pick<LogEffects, "reads" | "write"> {
   if (actor.writing !== null) return nothing;
   const reads: LogRange[] = [];

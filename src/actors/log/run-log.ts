@@ -1,6 +1,6 @@
 /**
  * @module
- * The log actor on a disk: pumps what raft says into turns, and carries out what they decide.
+ * Runs the log actor on a disk: feeds raft's messages to its step function, and carries out the effects.
  */
 
 import { randomInt } from "node:crypto";
@@ -17,13 +17,16 @@ import { createLogActor, type LogActor, type LogEffects, type LogInput, logActor
 
 const inputsPerTurnMax = 1024;
 
-/** Milliseconds from one sweep, of a file, to the next: the disk is mostly free. */
+/** The pause between two sweeps, each of which deletes one file. It leaves the disk mostly free for writes. */
 const sweepIntervalMs = 10;
 const rememberAgainMs = 1_000;
-/** A synced write that takes so long is news: ten ticks by default, and no write is answered meanwhile. */
+/** A synced write that takes this long is logged: it is ten default ticks, in which no write is acknowledged. */
 const slowSyncMs = 1_000;
 
-/** An error without a cause is no failure of the disk: it judges what was read. Then what was there is lost. */
+/**
+ * Converts a `StorageError` without a cause into a `LostDataError`. Such an error is a failed verification, not an I/O
+ * failure.
+ */
 export async function orLostData<Result>(open: () => Promise<Result>): Promise<Result> {
   try {
     return await open();
@@ -33,7 +36,7 @@ export async function orLostData<Result>(open: () => Promise<Result>): Promise<R
   }
 }
 
-/** Opens the log, tells raft what it holds, and serves it until stopped. */
+/** Opens the log, reports its contents to raft, and serves it until stopped. */
 export async function runLog<Config>(
   context: ActorContext<Config>,
   log: DurableLog,
@@ -44,7 +47,7 @@ export async function runLog<Config>(
   return { stop: () => runner.stop() };
 }
 
-type LogContext = Pick<ActorContext<unknown>, "board" | "fail" | "supervisor">;
+type LogContext = Pick<ActorContext<unknown>, "counters" | "fail" | "supervisor">;
 
 class LogRunner {
   readonly #context: LogContext;
@@ -53,7 +56,7 @@ class LogRunner {
   readonly #edge: Edge<RaftToLog, LogToRaft>;
   readonly #pump: Pump<LogInput>;
   #actor: LogActor | null = null;
-  /** What the disk is doing for this actor. */
+  /** The disk operations in flight. */
   readonly #running = new Set<Promise<void>>();
   #sweepTimer: NodeJS.Timeout | null = null;
   #rememberTimer: NodeJS.Timeout | null = null;
@@ -71,7 +74,7 @@ class LogRunner {
   async start(): Promise<void> {
     const contents = await orLostData(() => this.#log.open());
     const witness = nextStart(await this.#witness.read(), randomInt(2 ** 47));
-    // No two processes of a directory say that they are the same start.
+    // Store the new start first, so that no two processes of a directory report the same one.
     await this.#witness.write(witness);
     const { actor, effects } = createLogActor(contents, logActorOptions, witness);
     this.#actor = actor;
@@ -84,8 +87,8 @@ class LogRunner {
   }
 
   /**
-   * Lets what the disk is doing finish, then closes it. What still waits was never acknowledged. Throws what
-   * the disk failed with.
+   * Waits for the disk operations in flight, then closes the log. Queued requests are dropped: they were never
+   * acknowledged. Rethrows a disk failure.
    */
   async stop(): Promise<void> {
     this.#ended = true;
@@ -140,13 +143,13 @@ class LogRunner {
     return { kind: "written", bytes };
   }
 
-  /** A full disk is no reason to end: what is remembered may be a little old. */
+  /** A failure, such as a full disk, does not stop the node: peer records may be slightly out of date. */
   #remember(message: RememberThis): void {
     this.#track(
       this.#witness.write(message.record).then(
         () => this.#pump.push({ kind: "remembered", id: message.id }),
         (cause: unknown) => {
-          this.#context.supervisor.log("warn", `${messageOf(cause)}: it is tried again`);
+          this.#context.supervisor.log("warn", `${messageOf(cause)}: the write is retried`);
           const again = (): void => this.#pump.push({ kind: "notRemembered", message });
           this.#rememberTimer = setTimeout(again, rememberAgainMs);
         },
@@ -161,7 +164,7 @@ class LogRunner {
     }, sweepIntervalMs);
   }
 
-  /** Begins at once, up to its first wait. Its outcome has a turn of its own: raft waits for it. */
+  /** Starts the work synchronously. Its result gets an immediate step, because raft is waiting for it. */
   #run(work: () => Promise<LogInput>): void {
     const { board } = this.#context;
     board.add("logTasksStarted", 1);
@@ -181,7 +184,7 @@ class LogRunner {
     void running.finally(() => this.#running.delete(running));
   }
 
-  /** Past the mailbox: no reply that waits in it may leave any more. */
+  /** Bypasses the mailbox, so that no queued input causes a reply after the failure. */
   #fail(cause: unknown): void {
     this.#failure ??= { cause };
     if (this.#ended || this.#actor === null) return;

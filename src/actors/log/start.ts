@@ -1,6 +1,6 @@
 /**
  * @module
- * What the thread of the log starts with: the files, the watermark, and the actor over both.
+ * Starts the log thread: opens the files and the watermark, and runs the actor on both.
  */
 
 import { join } from "node:path";
@@ -17,10 +17,10 @@ import { orLostData, runLog } from "./run-log.ts";
 const watermarkSyncIntervalMs = 100;
 
 /**
- * Resolves once raft has been told what the log holds.
+ * Resolves once the log's contents have been reported to raft.
  *
- * Throws `StartError` when another process has the log open, `StorageError` when it does not verify or has
- * lost what was acknowledged.
+ * Throws `StartError` if another process has the log open, and `LostDataError` if the log does not verify or has lost
+ * acknowledged entries.
  */
 export async function startLog(context: ActorContext<LogConfig>): Promise<RunningActor> {
   const { identity, dataDirectory, directory, watermarkFile } = context.config;

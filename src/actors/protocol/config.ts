@@ -1,16 +1,16 @@
 /**
  * @module
- * What main gives each actor when it starts: plain data, complete, defaults already filled in.
+ * The configuration that the main thread passes to each actor at startup: plain data, with all defaults filled in.
  */
 
 import type { PortTls } from "../../base/tls/mode.ts";
 import type { RaftOptions } from "../../raft/options.ts";
 import type { NodeId } from "../../raft/types.ts";
 
-/** Whether requests have tokens. `accepted`: one without is served as if there were none. */
+/** Whether requests need tokens. With `accepted`, a request without a token is served as if tokens were off. */
 export type TokenMode = "off" | "accepted" | "required";
 
-/** Who this node is; read from its data directory by main. */
+/** This node's identity, which the main thread reads from the data directory. */
 export interface Identity {
   readonly nodeId: NodeId;
   readonly clusterId: string;
@@ -19,17 +19,17 @@ export interface Identity {
 }
 
 export interface Addresses {
-  /** `host:port` to listen on; port 0 takes any. */
+  /** `host:port` to listen on; port 0 picks a free one. */
   readonly httpListen: string;
   readonly raftListen: string;
-  /** What others are told. */
+  /** The addresses advertised to other nodes and clients. */
   readonly httpAdvertise: string;
   readonly raftAdvertise: string;
 }
 
 export interface LogConfig {
   readonly identity: Identity;
-  /** Real paths: of all that the node has on disk, of its log there, and of the watermark. */
+  /** The real paths of the data directory, the log directory and the watermark file. */
   readonly dataDirectory: string;
   readonly directory: string;
   readonly watermarkFile: string;
@@ -40,11 +40,11 @@ export interface StoreConfig {
   /** Real paths: `state/` with its generations, and `snapshots/`. */
   readonly stateDirectory: string;
   readonly snapshotDirectory: string;
-  /** Real path: `log/`, which is another actor's. Only the room on its disk is of interest here. */
+  /** The real path of `log/`, which the log actor owns. Used only to check the free space on its disk. */
   readonly logDirectory: string;
-  /** A URL: what the threads of the pool start from. */
+  /** The URL of the entry module for pool threads. */
   readonly jobEntry: string;
-  /** Random, one per process: tells the commands that this process proposed (below 2^48). */
+  /** Identifies the commands that this process proposed. Random per process, below 2^48. */
   readonly origin: number;
   readonly historyBytesMax: number;
 }
@@ -52,29 +52,29 @@ export interface StoreConfig {
 export interface RaftConfig {
   readonly identity: Identity;
   readonly addresses: Addresses;
-  /** Between nodes. */
+  /** TLS between nodes. */
   readonly peerTls: PortTls;
   readonly options: RaftOptions;
-  /** Whether this node starts a cluster of its own when its log is empty. */
+  /** Whether this node bootstraps a new cluster if its log is empty. */
   readonly bootstrap: boolean;
   /** A snapshot is due when the log exceeds this, or half the last snapshot. */
   readonly snapshotLogBytes: number;
-  /** Whether the log has to exceed its allowance, too (src/storage/disk/log-allowance.ts). */
+  /** Whether the log must also exceed its allowance (`log-allowance.ts`). */
   readonly usesLogAllowance: boolean;
   readonly peerQueueBytesMax: number;
   readonly frameBytesMax: number;
-  /** Accepted from peers, and from those that have not said yet who they are. */
+  /** The limits on connections accepted from peers, and on those that have not completed the handshake. */
   readonly peerConnectionsMax: number;
   readonly peerStrangersMax: number;
 }
 
-/** A cache group whose values a function of the program gives. */
+/** A cache group whose values come from a function of the embedding program. */
 export interface ProgramCache {
   readonly name: string;
   readonly bytesMax: number;
-  /** Left out: values are fresh until they are forgotten. */
+  /** If omitted, values stay fresh until they are invalidated or evicted. */
   readonly ttlMs?: number;
-  /** How long after that a value may be served while it is loaded anew. */
+  /** How long after `ttlMs` a value may still be served while it is reloaded. */
   readonly staleMs: number;
   readonly timeoutMs: number;
 }
@@ -82,9 +82,9 @@ export interface ProgramCache {
 export interface IngressConfig {
   readonly identity: Identity;
   readonly addresses: Addresses;
-  /** Of the port for clients. */
+  /** TLS on the client port. */
   readonly httpTls: PortTls;
-  /** Between nodes, whose requests come to the port for clients as well. */
+  /** TLS between nodes, which also send requests to the client port. */
   readonly peerTls: PortTls;
   readonly origin: number;
   readonly version: string;
@@ -102,25 +102,27 @@ export interface IngressConfig {
   readonly corsOrigins: readonly string[];
   /** Whether requests may or must have a token. */
   readonly tokens: TokenMode;
-  /** What cache groups may load from: URLs of folders, in the form in which they are compared. */
+  /** The URL prefixes that cache groups may load from, normalised for comparison. */
   readonly cacheOrigins: readonly string[];
   readonly programCaches: readonly ProgramCache[];
-  /** SHA-256 of what the owner of this process sends as its token. */
+  /** The SHA-256 of the token that the owner of this process sends. */
   readonly localTokenHash: Uint8Array;
-  /** Whether that is a program, which can make the cluster's first token while the node requires one. */
+  /**
+   * Whether that owner is an embedding program, which can create the cluster's first token while the node requires one.
+   */
   readonly hasProgram: boolean;
   /** The token with which this node's caches authenticate to other members. */
   readonly nodeToken?: string;
   /** The file that `nodeToken` is from. It is read again when a member rejects the token. */
   readonly nodeTokenFile?: string | undefined;
-  /** To owners of cached keys and to origins. */
+  /** The limit on connections to the owners of cached keys and to origins. */
   readonly cacheConnectionsMax: number;
   /** A node whose state is older than this has lost touch with its leader, and may have missed a revocation. */
   readonly stateAgeMsMax: number;
   readonly defaultTimeoutMs: number;
-  /** Requests that take so long are logged; 0 logs none. */
+  /** Requests that take this long are logged; 0 logs none. */
   readonly slowRequestMs: number;
   readonly leaseReads: boolean;
-  /** As in the ingress actor's limits. */
+  /** See the field of the same name in the ingress actor's limits. */
   readonly peersAwaited: number;
 }

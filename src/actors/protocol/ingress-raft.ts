@@ -1,9 +1,10 @@
 /**
  * @module
- * Between ingress and raft: what clients want of the cluster, and what became of it.
+ * Messages between ingress and raft: clients' requests to the cluster, and their outcomes.
  *
- * Bound: ingress asks for at most `proposalsInFlightMax` commands, `proposedBytesMax` bytes of them, and two read indices of
- * each kind at a time. More waits in ingress, and is refused as `OVERLOADED` when the bound there is reached.
+ * Limit: ingress has at most `proposalsInFlightMax` commands, `proposedBytesMax` bytes of them, and two read index
+ * requests of each kind in flight. Further requests wait in ingress, and are rejected as `OVERLOADED` once its queue is
+ * full.
  */
 
 import type { ProposalRefusal } from "../../raft/message.ts";
@@ -17,11 +18,11 @@ import type {
   Term,
 } from "../../raft/types.ts";
 
-/** Commands encoded once, here; raft carries the bytes unread to disk and peers. */
+/** Commands are encoded once, in ingress. Raft passes the bytes to disk and peers without reading them. */
 export interface Propose {
   readonly kind: "propose";
   readonly proposalId: number;
-  /** The commands one after the other. */
+  /** The concatenated commands. */
   readonly slab: Uint8Array;
   /** Where each command ends in `slab`, ascending. */
   readonly ends: readonly number[];
@@ -33,13 +34,13 @@ export interface ProposeConfiguration {
   readonly change: ConfigurationChange;
 }
 
-/** One confirmation for all the reads that wait. */
+/** Requests one read index for all waiting reads. */
 export interface AskReadIndex {
   readonly kind: "readIndex";
   readonly readId: number;
 }
 
-/** As a read index, for reads that the leader may answer by its lease. */
+/** Like `RequestReadIndex`, for reads that the leader may grant under its lease. */
 export interface AskLeaseRead {
   readonly kind: "leaseRead";
   readonly readId: number;
@@ -50,13 +51,15 @@ export interface TransferLeadership {
   readonly transferee: NodeId;
 }
 
-/** Answered by `inspected`, also when this node does not lead: raft asks the leader. */
+/** The response is `inspected`. If this node is not the leader, raft asks the leader. */
 export interface Inspect {
   readonly kind: "inspect";
   readonly inspectId: number;
 }
 
-/** Answered by `configurationShown` once raft has heard that the state has come so far. Several may share one answer. */
+/**
+ * Raft responds with `configurationPublished` once it knows that this index is applied. Requests may share a response.
+ */
 export interface ShowConfiguration {
   readonly kind: "showConfiguration";
   readonly appliedIndex: LogIndex;
@@ -71,7 +74,7 @@ export type IngressToRaft =
   | Inspect
   | ShowConfiguration;
 
-/** Appended or handed on in `term`. Once a later term has applied, what is still missing is lost for certain. */
+/** Appended or forwarded in `term`. Commands that are still missing once a later term is applied are certainly lost. */
 export interface ProposalAccepted {
   readonly kind: "proposalAccepted";
   readonly proposalId: number;
@@ -91,7 +94,7 @@ export interface ReadGranted {
   readonly readIndex: LogIndex;
 }
 
-/** Never confirmed: ask again under a new id. */
+/** The read will never be confirmed. Retry with a new id. */
 export interface ReadRefused {
   readonly kind: "readRefused";
   readonly readId: number;
@@ -103,15 +106,15 @@ export interface LeadershipChanged {
   readonly role: Role;
   readonly term: Term;
   readonly leaderId: NodeId | null;
-  /** As applied here. */
+  /** The configuration applied on this node. */
   readonly configuration: Configuration;
-  /** This node was a member and is none any more: it campaigns no longer, and what it holds grows old. */
+  /** This node was removed from the cluster. It no longer campaigns, and its data becomes stale. */
   readonly removed: boolean;
-  /** The voters that have to answer before this node votes again, since its disk lacks what it once held; left out: none. */
+  /** After a rollback: the voters that must respond before this node votes again. Omitted if there are none. */
   readonly awaited?: string;
 }
 
-/** The last `leadershipChanged` before this has every change of members up to that index. */
+/** The preceding `leadershipChanged` includes every membership change up to that index. */
 export interface ConfigurationShown {
   readonly kind: "configurationShown";
   readonly appliedIndex: LogIndex;
@@ -123,22 +126,25 @@ export interface MemberProgress {
   readonly healthy: boolean;
 }
 
-/** The leader's view of its followers; `progress` is empty when no leader answered. */
+/** The leader's view of its followers. `progress` is empty if no leader responded. */
 export interface Inspected {
   readonly kind: "inspected";
   readonly inspectId: number;
   readonly progress: readonly MemberProgress[];
 }
 
-/** A member's state is not the leader's after an entry that both have applied. `nodes`: the leader, and that member. */
+/**
+ * A member's state differs from the leader's after an entry that both have applied. `nodes`: the leader, then the
+ * member.
+ */
 export interface StateMismatch {
   readonly kind: "state-mismatch";
   readonly nodes: readonly [NodeId, NodeId];
-  /** Where it was seen first. */
+  /** The index at which it was first detected. */
   readonly index: LogIndex;
 }
 
-/** All that are raised; sent when that has changed. */
+/** All active alarms. Sent when they change. */
 export interface AlarmsChanged {
   readonly kind: "alarmsChanged";
   readonly alarms: readonly StateMismatch[];
@@ -168,12 +174,12 @@ export interface HealthChanged {
   readonly members: readonly MemberHealth[];
 }
 
-/** Whose disks are short of space, as far as this node knows; sent when that has changed. */
+/** The nodes that are short of disk space, as far as this node knows. Sent on every change. */
 export interface SpaceChanged {
   readonly kind: "spaceChanged";
-  /** New data is refused in the whole cluster. */
+  /** Whether the entire cluster rejects new data. The name matches the alarm in `/status`. */
   readonly refusing: boolean;
-  /** By id. */
+  /** Sorted by id. */
   readonly short: readonly ShortOfSpace[];
 }
 

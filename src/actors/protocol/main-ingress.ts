@@ -1,8 +1,8 @@
 /**
  * @module
- * Between main and ingress: values of cache groups that a function of the embedding program gives.
+ * Messages between main and ingress: loads for cache groups whose values come from a function of the embedding program.
  *
- * Bound: one load at a time for each key that a client asks for, so at most as many as requests may wait in ingress.
+ * Limit: one load at a time per requested key, so at most as many as the requests that may wait in ingress.
  */
 
 export interface LoadValue {
@@ -21,7 +21,7 @@ export interface ValueLoaded {
   readonly value: Uint8Array | null;
 }
 
-/** The function threw, or gave what is no value. Its program's log says why. */
+/** The function threw or returned an invalid value. The program's log has the reason. */
 export interface ValueFailed {
   readonly kind: "valueFailed";
   readonly loadId: number;

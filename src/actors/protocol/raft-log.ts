@@ -1,9 +1,9 @@
 /**
  * @module
- * Between raft and log: what must be durable, and that it is.
+ * Messages between raft and log: writes and their acknowledgements.
  *
- * Bound: the core's own limits on uncommitted bytes and on what is in flight from a leader; log answers
- * appends in order, many with one sync.
+ * Limit: the core's limits on uncommitted bytes and on appends in flight from a leader. The log acknowledges appends in
+ * order, many with one sync.
  */
 
 import type { BootWitness } from "../../raft/options.ts";
@@ -17,12 +17,12 @@ import type { HardState, LogIndex, SnapshotMetadata, Term, TermRun, WriteId } fr
 export interface AppendToLog {
   readonly kind: "append";
   readonly writeId: WriteId;
-  /** Term and index of the last entry of the whole log after this write. */
+  /** The term and index of the log's last entry after this write. */
   readonly term: Term;
   readonly lastIndex: LogIndex;
   readonly hardState: HardState | null;
   readonly firstIndex: LogIndex;
-  /** Entries as `encodeEntries` (src/storage/format/entries.ts) packs them; empty bytes when there are none. */
+  /** Encoded by `encodeEntries`; empty if there are none. */
   readonly entries: Uint8Array;
 }
 
@@ -33,7 +33,7 @@ export interface ReadLog {
   readonly bytesMax: number;
 }
 
-/** Removes entries up to and with `index`, whenever it is convenient: a durable snapshot covers them. */
+/** Removes the entries up to and including `index`, which a durable snapshot covers. The log may do so later. */
 export interface CompactLog {
   readonly kind: "compact";
   readonly index: LogIndex;
@@ -41,7 +41,7 @@ export interface CompactLog {
   readonly snapshot: SnapshotMetadata;
 }
 
-/** Drops every entry and starts anew after the snapshot, in one synced batch. */
+/** Drops every entry and restarts the log after the snapshot, in one synced batch. */
 export interface ResetLog {
   readonly kind: "reset";
   readonly snapshot: SnapshotMetadata;
@@ -53,17 +53,17 @@ export interface RecordSnapshot {
   readonly snapshot: SnapshotMetadata;
 }
 
-/** Keeps this beside the log, durably, in place of what was kept before. Waits for no write of the log. */
+/** Durably replaces the stored peer records. Does not wait for log writes. */
 export interface RememberThis {
   readonly kind: "remember";
-  /** Rises. */
+  /** Increases with each write. */
   readonly id: number;
   readonly record: WitnessRecord;
 }
 
 export type RaftToLog = AppendToLog | ReadLog | CompactLog | ResetLog | RecordSnapshot | RememberThis;
 
-/** What the disk held, verified from the first record to the last. The first message, once. */
+/** The log's contents, verified from the first record to the last. Sent once, as the first message. */
 export interface LogOpened {
   readonly kind: "opened";
   readonly hardState: HardState;
@@ -73,7 +73,7 @@ export interface LogOpened {
   readonly termRuns: readonly TermRun[];
   readonly lastIndex: LogIndex;
   readonly lastTime: number;
-  /** What the entries take on disk. */
+  /** The size of the entries on disk. */
   readonly bytes?: number;
   readonly witness?: BootWitness;
 }
@@ -88,7 +88,7 @@ export interface Persisted {
 export interface LogRead {
   readonly kind: "entriesRead";
   readonly from: LogIndex;
-  /** As `encodeEntries` packs them; empty bytes when `from` is compacted. */
+  /** Encoded by `encodeEntries`; empty if `from` is compacted. */
   readonly entries: Uint8Array;
 }
 
@@ -97,13 +97,13 @@ export interface LogReset {
   readonly snapshot: SnapshotMetadata;
 }
 
-/** The bytes the log takes now, roughly; decides when a snapshot is due. */
+/** The log's approximate size in bytes, which decides when a snapshot is due. */
 export interface LogSize {
   readonly kind: "size";
   readonly bytes: number;
 }
 
-/** `remember` of that id is durable, and so all before it. */
+/** The `savePeerRecords` with that id, and all before it, are durable. */
 export interface Remembered {
   readonly kind: "remembered";
   readonly id: number;

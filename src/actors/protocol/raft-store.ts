@@ -1,9 +1,8 @@
 /**
  * @module
- * Between raft and store: what is committed, that it is applied, and snapshots in both directions.
+ * Messages between raft and store: committed entries, their acknowledgement, and snapshots in both directions.
  *
- * Bound: the core hands out at most `applyingBytesMax` that is not applied yet; snapshot chunks go one at
- * a time in each direction.
+ * Limit: the core emits at most `applyingBytesMax` of unapplied entries. One snapshot chunk is in flight per direction.
  */
 
 import type { StateMark } from "../../kv/machine/machine.ts";
@@ -13,44 +12,47 @@ import type { ClusterTime, Configuration, LogIndex, NodeId, Room, SnapshotMetada
 export interface Apply {
   readonly kind: "apply";
   readonly firstIndex: LogIndex;
-  /** As `encodeEntries` (src/storage/format/entries.ts) packs them. */
+  /** Encoded by `encodeEntries`. */
   readonly entries: Uint8Array;
   /** The configuration after each configuration entry among them, in order. */
   readonly configurations: readonly Configuration[];
-  /** Whether `applied` is to follow; without it raft sees on the board how far the state has come, at its next turn. */
+  /** Whether the store must respond with `applied`. Otherwise raft reads the shared counters in its next step. */
   readonly awaited: boolean;
 }
 
-/** Whether this node leads: its store then proposes what time makes due. */
+/** Whether this node is the leader, whose store proposes time-based commands such as lease expiry. */
 export interface Leading {
   readonly kind: "leading";
   readonly leading: boolean;
   readonly term: Term;
 }
 
-/** Cluster time that has wholly passed at this leader, a tick behind its stamps: with each tick, also when nothing is written. */
+/**
+ * The cluster time that has fully elapsed on this leader, one tick behind its timestamps. Sent every tick, even when
+ * idle.
+ */
 export interface Time {
   readonly kind: "time";
   readonly term: Term;
   readonly time: ClusterTime;
 }
 
-/** Answers a `storeProposal` that is awaited, unless this node has ceased to lead. */
+/** The response to an awaited `storeProposal`. Not sent if this node has lost leadership. */
 export interface StoreProposalTaken {
   readonly kind: "storeProposalTaken";
   readonly term: Term;
-  /** Of its last entry; null when it was refused, and can be made again. */
+  /** The index of its last entry; null if it was rejected and can be retried. */
   readonly lastIndex: LogIndex | null;
 }
 
-/** Makes a snapshot of the state as applied now, in the background. Answered by `snapshotTaken`. */
+/** Takes a snapshot of the applied state in the background. The response is `snapshotTaken`. */
 export interface TakeSnapshot {
   readonly kind: "takeSnapshot";
   /** The newest snapshot is unusable: make one even if nothing was applied since. */
   readonly replace?: true;
 }
 
-/** Answered by `snapshotChunk`. */
+/** The response is `snapshotChunk`. */
 export interface ReadSnapshotChunk {
   readonly kind: "readSnapshotChunk";
   readonly to: NodeId;
@@ -60,7 +62,7 @@ export interface ReadSnapshotChunk {
   readonly bytesMax: number;
 }
 
-/** A chunk that came from a leader. Answered by `snapshotChunkStored`, the last one once all is verified. */
+/** A chunk from a leader. The response is `snapshotChunkStored`, for the last chunk after the snapshot is verified. */
 export interface StoreSnapshotChunk {
   readonly kind: "storeSnapshotChunk";
   readonly from: NodeId;
@@ -70,15 +72,15 @@ export interface StoreSnapshotChunk {
   readonly last: boolean;
 }
 
-/** Replaces the state by the staged or own snapshot of that index. Answered by `snapshotInstalled`. */
+/** Replaces the state with the received or local snapshot of that index. The response is `snapshotInstalled`. */
 export interface InstallSnapshot {
   readonly kind: "installSnapshot";
   readonly snapshot: SnapshotMetadata;
 }
 
 /**
- * The core begins, with a log that names this snapshot (null: none). It stays; what an earlier process received
- * and never installed is not asked for any more.
+ * Sent when the core starts, with the snapshot that the log names (null: none), which must be kept. Snapshots that an
+ * earlier process received but never installed are no longer needed.
  */
 export interface KeepSnapshot {
   readonly kind: "keepSnapshot";
@@ -96,7 +98,7 @@ export type RaftToStore =
   | InstallSnapshot
   | KeepSnapshot;
 
-/** What the state held, and that it is a true prefix. The first message, once. */
+/** The state's position, verified to be a prefix of the log without gaps. Sent once, as the first message. */
 export interface StoreOpened {
   readonly kind: "opened";
   readonly appliedIndex: LogIndex;
@@ -105,13 +107,13 @@ export interface StoreOpened {
   readonly configuration: Configuration;
 }
 
-/** Everything up to the end of an `apply` that is awaited has been applied. */
+/** All entries up to the end of an awaited `apply` have been applied. */
 export interface Applied {
   readonly kind: "applied";
   readonly index: LogIndex;
 }
 
-/** Null when it could not be made now (one is under way, nothing new): ask again later. */
+/** `snapshot` is null if one is already in progress or nothing has changed. Retry later. */
 export interface SnapshotTaken {
   readonly kind: "snapshotTaken";
   readonly snapshot: SnapshotMetadata | null;
@@ -142,7 +144,7 @@ export interface SnapshotChunkStored {
   /** Where the next chunk starts. */
   readonly offset: number;
   readonly last: boolean;
-  /** False when the chunk was refused or the whole did not verify: the sender starts again. */
+  /** False if the chunk was rejected or the snapshot failed verification. The sender then starts again. */
   readonly accepted: boolean;
 }
 
@@ -151,21 +153,21 @@ export interface SnapshotInstalled {
   readonly snapshot: SnapshotMetadata;
 }
 
-/** Commands that the leader's store proposes by itself. They may get lost: the store proposes again what it still misses. */
+/** Commands that the leader's store proposes itself. They may be lost, and the store then proposes them again. */
 export interface StoreProposal {
   readonly kind: "storeProposal";
   readonly commands: readonly Uint8Array[];
-  /** Whether `storeProposalTaken` is to follow. */
+  /** Whether raft must respond with `storeProposalResponse`. */
   readonly awaited: boolean;
 }
 
-/** Once the entry of the mark is applied and readable. */
+/** Sent once the checkpoint's entry is applied and readable. */
 export interface StateMarked {
   readonly kind: "stateMarked";
   readonly mark: StateMark;
 }
 
-/** This node's disk has more room, or less. Before the first one it is ample. */
+/** The free space on this node's disk has changed. It is `ample` until the first message. */
 export interface RoomChanged {
   readonly kind: "roomChanged";
   readonly room: Room;

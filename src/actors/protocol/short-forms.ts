@@ -1,7 +1,7 @@
 /**
  * @module
- * The messages that every write or read causes travel as CBOR arrays: a code, then their fields in order. As maps, their
- * names would cost more to encode and decode than their values. All other messages travel as they are.
+ * Encodes the messages that every write or read causes as CBOR arrays: a code, then the fields in order. As maps, their
+ * field names would cost more to encode and decode than their values. All other messages are sent unchanged.
  *
  * Only threads of one process see these codes, so they may change with any release.
  */
@@ -20,7 +20,7 @@ interface ShortForm {
   unpack(items: unknown): unknown;
 }
 
-/** A field that either direction leaves out does not compile. */
+/** The types make it a compile error to omit a field in either direction. */
 function shortForm<Kind extends Message["kind"], const Items extends readonly [number, ...unknown[]]>(
   kind: Kind,
   pack: (message: MessageOf<Kind>, code: number) => Items,
@@ -29,7 +29,7 @@ function shortForm<Kind extends Message["kind"], const Items extends readonly [n
   return { kind, pack, unpack };
 }
 
-/** By code. */
+/** Indexed by code. */
 const forms: readonly ShortForm[] = [
   shortForm(
     "propose",
@@ -103,7 +103,7 @@ const forms: readonly ShortForm[] = [
 
 const codes: ReadonlyMap<string, number> = new Map(forms.map(({ kind }, code) => [kind, code]));
 
-/** For the edges between actors (`MessageForms` in src/actors/runtime/channel.ts). */
+/** The `MessageForms` for the channels between actors. */
 export const shortForms = {
   pack(message: unknown): unknown {
     const code = codes.get((message as Message).kind);

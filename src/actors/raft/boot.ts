@@ -1,6 +1,7 @@
 /**
  * @module
- * From what log and store found on disk to a core: the two must agree before anything is said to anybody.
+ * Derives the core's initial state from what the log and the store found on disk. The two must agree before any message
+ * is sent.
  */
 
 import { LostDataError } from "../../base/errors/balsa-error.ts";
@@ -22,29 +23,29 @@ export type BootStep =
   | { readonly kind: "ready"; readonly boot: RaftBoot };
 
 /**
- * Throws a LostDataError when the state has applied an entry that the log has not.
+ * Throws a LostDataError if the state has applied an entry that the log lacks.
  *
- * No crash leads there. An entry is applied only when it is durable in the log. The state installs a snapshot only when
- * the log starts after it. And a log never replaces what is committed. So this state was applied from another log.
+ * No crash can cause that. An entry is applied only once it is durable in the log. The state installs a snapshot only
+ * once the log starts after it. And a log never replaces committed entries. So this state was applied from another log.
  *
- * Then the log may also lack later entries that this node has acknowledged, and votes that it has given. A new log after
- * the state would keep the state right, but break those promises unnoticed.
+ * The log may then also lack later entries that this node acknowledged, and votes that it granted. Starting a new log
+ * after the state would keep the state correct, but silently break those promises.
  */
 export function bootFrom(log: LogOpened, store: StoreOpened): BootStep {
   const snapshot = log.snapshot ?? noSnapshot;
   if (store.appliedIndex > log.lastIndex) {
     throw new LostDataError(
       `the state has applied entry ${store.appliedIndex}, but the log ends at ${log.lastIndex}: ` +
-        "one of them is of another time; restore both from one backup, or replace this member",
+        "they are from different points in time; restore both from one backup, or replace this member",
     );
   }
-  // What the log no longer holds can only come from the snapshot.
+  // Entries that the log no longer holds can only come from the snapshot.
   if (store.appliedIndex < log.logStart.index) return { kind: "install", snapshot };
   const term = termAt(log, store.appliedIndex);
   if (term !== store.appliedTerm) {
     throw new LostDataError(
       `the state has applied entry ${store.appliedIndex} of term ${store.appliedTerm}, but in the log it is of term ` +
-        `${term}: one of them is of another time; restore both from one backup, or replace this member`,
+        `${term}: they are from different points in time; restore both from one backup, or replace this member`,
     );
   }
   return {
@@ -64,13 +65,13 @@ export function bootFrom(log: LogOpened, store: StoreOpened): BootStep {
   };
 }
 
-/** Of an entry that the log holds, or of its start. */
+/** The term of an entry in the log, or of the log's start. */
 function termAt({ logStart, termRuns }: LogOpened, index: LogIndex): Term {
   if (index === logStart.index) return logStart.term;
   return termRuns.findLast(({ firstIndex }) => firstIndex <= index)?.term ?? logStart.term;
 }
 
-/** Has this node never held anything? Only then may it begin a cluster of its own. */
+/** Whether this node has never stored anything. Only then may it bootstrap a cluster. */
 export function isPristine(log: LogOpened): boolean {
   return log.lastIndex === 0 && log.snapshot === null && log.hardState.currentTerm === 0;
 }

@@ -1,10 +1,11 @@
 /**
  * @module
- * How old an answer of this node may be (Balsa-Age-Ms). The log up to a confirmed read index holds everything that was
- * committed when the index was asked for. Once that is applied here, this node is as fresh as the moment of the question.
+ * Bounds the staleness of this node's state (Balsa-Age-Ms). The log up to a confirmed read index holds everything that
+ * was committed when the index was requested. Once that is applied here, the state is as fresh as the time of the
+ * request.
  *
- * The confirmations of linearizable reads serve for this. If there are none, the actor asks for one now and then. An echo
- * of an unconfirmed leader would not do, because a deposed leader echoes too.
+ * Linearizable reads provide these confirmations. Without any, the actor requests one periodically. Heartbeats from an
+ * unconfirmed leader would not do, because a deposed leader sends them too.
  */
 
 import type { LogIndex } from "../../raft/types.ts";
@@ -19,12 +20,12 @@ interface Confirmed {
 }
 
 export interface Freshness {
-  /** By read id; those of ingress and our own. */
+  /** Read index requests in flight, by read id: those of ingress and this actor's own. */
   readonly asked: Map<number, Ask>;
   /** Ascending in both fields. */
   confirmed: Confirmed[];
   newestAskMs: number;
-  /** Everything committed at this moment is applied here. 0: never known. */
+  /** Everything that was committed at this time is applied here. 0: unknown. */
   freshAtMs: number;
 }
 
@@ -51,7 +52,7 @@ export function onReadGivenUp(freshness: Freshness, readId: number): void {
   freshness.asked.delete(readId);
 }
 
-/** Moves `freshAtMs` on to the newest ask whose read index is applied. */
+/** Advances `freshAtMs` to the newest request whose read index is applied. */
 export function onAppliedTo(freshness: Freshness, appliedIndex: LogIndex): void {
   let reached = 0;
   for (const { askedAtMs, readIndex } of freshness.confirmed) {

@@ -1,7 +1,6 @@
 /**
  * @module
- * What reaches the raft actor and what it wants done: its contract with the thread that pumps it, or with a
- * test that steps it.
+ * The raft actor's inputs and effects: its contract with the thread or test that steps it.
  */
 
 import type { Message } from "../../raft/message.ts";
@@ -12,30 +11,32 @@ import type { RaftToStore, StoreToRaft } from "../protocol/raft-store.ts";
 import type { AdvertisedAddresses } from "../runtime/context.ts";
 import type { ServiceMessage } from "../transport/wire/service-message.ts";
 
-/** A message of a peer's core, and the bytes of its entries as they came, to go on unchanged. */
+/** A message from a peer's core, with its entries' original bytes, which are passed on unchanged. */
 export interface FromPeer {
   readonly kind: "fromPeer";
   readonly message: Message;
   readonly entries: Uint8Array | undefined;
-  /** Of the process that sent it. */
+  /** The sender's incarnation. */
   readonly incarnation: string;
-  /** The highest level that it reads. */
+  /** The highest cluster version that the sender supports. */
   readonly levelMax: number;
 }
 
-/** What the owner sees when a turn begins. */
+/** The clock and the shared counters, sampled at the start of a step. */
 export interface Seen {
-  /** Monotonic. */
+  /** Monotonic time. */
   readonly nowMs: number;
-  /** The board's: at least this much is applied. It may only ever lag behind the store, and a snapshot's comes here before its message. */
+  /**
+   * At least this much is applied. It may lag behind the store, and a snapshot's index appears here before its message.
+   */
   readonly appliedIndex: LogIndex;
-  /** The board's: moves while the store works on a large command. */
+  /** Increases while the store works on a large command. */
   readonly applySteps: number;
-  /** The board's: a client of this node waits for the state to move. */
+  /** Whether a client of this node waits for the state to advance. */
   readonly stateAwaited: boolean;
-  /** The board's: how many leases the state holds. */
+  /** The number of leases in the state. */
   readonly leases: number;
-  /** The board's: how large the log may grow before a snapshot is worth its cost. */
+  /** How large the log may grow before a snapshot is worth its cost. */
   readonly logAllowanceBytes: number;
 }
 
@@ -54,11 +55,11 @@ export type RaftActorInput =
   | { readonly kind: "peerDisconnected"; readonly peer: NodeId }
   /** `transfer` as in `SendSnapshot`. */
   | { readonly kind: "snapshotSent"; readonly to: NodeId; readonly transfer: number; readonly delivered: boolean }
-  /** Where others reach this node: known later than the rest when a port was left to the system. */
+  /** This node's advertised addresses, which are known late if the system chose a port. */
   | { readonly kind: "addressed"; readonly advertised: AdvertisedAddresses }
   /** This node's log or store is hung, or works again. */
   | { readonly kind: "stallChanged"; readonly isStalled: boolean }
-  /** Hand leadership to the best successor: this node is about to stop. */
+  /** Transfers leadership to the best successor, because this node is about to stop. */
   | { readonly kind: "handOver" }
   /** See `RaftActorEffects.beginsDeferral`. */
   | { readonly kind: "deferralOver" }
@@ -73,10 +74,12 @@ export interface ToPeer {
   readonly entries: Uint8Array | undefined;
 }
 
-/** Stream `snapshot` to a peer, then `message`; answered by `snapshotSent` with the same number. */
+/**
+ * Streams `snapshot` to a peer, then sends `message`. The result is a `snapshotSent` input with the same `transfer`.
+ */
 export interface SendSnapshot {
   readonly to: NodeId;
-  /** Never used twice: a transfer that a newer one has replaced ends too, and must not be taken for that one. */
+  /** A unique id. A superseded transfer also reports its end, which must not be mistaken for that of its successor. */
   readonly transfer: number;
   readonly message: Message;
   readonly snapshot: SnapshotMetadata;
@@ -89,11 +92,11 @@ export interface RaftActorEffects {
   readonly toPeers: ToPeer[];
   readonly serviceToPeers: { readonly to: NodeId; readonly message: ServiceMessage }[];
   readonly sendSnapshots: SendSnapshot[];
-  /** For the log, at its lowest level. */
+  /** Debug lines for the node's log. */
   readonly notes: string[];
-  /** Who there is to be connected with, when that has changed. */
+  /** The configuration whose members to connect to, if it has changed. */
   peers: Configuration | null;
-  /** Something waits for a follower from now on: answered by `deferralOver` after `deferralMs`. */
+  /** Whether something was deferred for a follower. The owner then sends `deferralOver` after `deferralMs`. */
   beginsDeferral: boolean;
 }
 

@@ -1,7 +1,7 @@
 /**
  * @module
- * Entries as bytes, packed once. The same bytes go to the log, to the peers and to the store. What came from the leader
- * goes to the log as it came.
+ * Caches encoded runs of entries, so that the same bytes go to the log, the peers and the store. Entries from the
+ * leader go to the log without being encoded again.
  */
 
 import type { Entry, LogIndex, Term } from "../../raft/types.ts";
@@ -14,13 +14,16 @@ interface PackedRun {
   readonly bytes: Uint8Array;
 }
 
-/** Remembers the newest packed runs, by their first entry and their end: as many as both bounds hold, and at least one. */
+/**
+ * Caches the newest encoded runs within both limits, and always at least one. A run is identified by its first and last
+ * entry.
+ */
 export class PackedRuns {
-  /** By their first index, in the order in which they came. */
+  /** The runs by first index, in insertion order. */
   readonly #runs = new Map<LogIndex, PackedRun>();
   readonly #runsMax: number;
   readonly #bytesMax: number;
-  /** Of all that is remembered. */
+  /** The total size of the cached runs. */
   #bytes = 0;
 
   constructor({ runsMax, bytesMax }: { readonly runsMax: number; readonly bytesMax: number }) {
@@ -48,7 +51,7 @@ export class PackedRuns {
     return bytes;
   }
 
-  /** Remembers bytes that came packed, from the leader or the log. */
+  /** Caches entries that arrived already encoded, from the leader or the log. */
   adopt(entries: readonly Entry[], bytes: Uint8Array): void {
     const first = entries[0];
     const last = entries.at(-1);
@@ -56,7 +59,10 @@ export class PackedRuns {
     this.#remember({ first, lastIndex: last.index, lastTerm: last.term, bytes });
   }
 
-  /** The store has the entries up to `index`. It is the last that gets a run: a follower that lags gets other ones. */
+  /**
+   * Drops the runs up to `index`, which the store has received. It is their last user: a lagging follower gets other
+   * runs.
+   */
   release(index: LogIndex): void {
     for (const { first, lastIndex } of this.#runs.values()) if (lastIndex <= index) this.#forget(first.index);
   }
@@ -65,7 +71,7 @@ export class PackedRuns {
     this.#forget(run.first.index);
     this.#runs.set(run.first.index, run);
     this.#bytes += run.bytes.length;
-    // The newest stays, however large: it goes to the log and to every peer in this very turn.
+    // The newest stays, however large: it goes to the log and to every peer in this step.
     for (const oldest of this.#runs.keys()) {
       if (this.#runs.size === 1 || (this.#runs.size <= this.#runsMax && this.#bytes <= this.#bytesMax)) return;
       this.#forget(oldest);

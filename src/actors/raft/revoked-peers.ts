@@ -1,9 +1,10 @@
 /**
  * @module
- * Keeps a peer with a revoked certificate out of Raft. Its connection stays open only to tell it that it was removed.
+ * Keeps a peer with a revoked certificate out of Raft. Its connection stays open only to notify it that it was removed.
  *
- * This node's configuration may be out of date: the id may have been added again, and may lead by now. So a node that
- * hears no leader asks the members that it knows, and admits the peer if one of them lists it at a later index.
+ * This node's configuration may be out of date: the id may have been added again, and may be the leader by now. So a
+ * node without leader contact queries the members that it knows, and admits the peer if one of them lists it at a later
+ * index.
  */
 
 import { isRevoked, memberIds } from "../../raft/members/configuration.ts";
@@ -28,7 +29,7 @@ export function isBarred({ core, config, newestMembers }: RaftActorState, peer: 
   );
 }
 
-/** Drops the message. Asks the members at most once a tick, however much the peer sends. */
+/** Drops the message. Queries the members at most once per tick, however much the peer sends. */
 export function onBarredMessage(
   state: RaftActorState,
   message: Message,

@@ -1,6 +1,6 @@
 /**
  * @module
- * Pumps what reaches the raft actor into turns, and carries out what they decide.
+ * Runs the raft actor: feeds its mailbox into steps, and executes their effects.
  */
 
 import { parseAddress, parseDialledAddress } from "../../base/address/address.ts";
@@ -36,7 +36,7 @@ import { expectedIncarnation, hearsLeader } from "./step/known-incarnation.ts";
 import { turn } from "./step/step.ts";
 
 const inputsPerTurnMax = 4096;
-/** Inputs that wait above this stop the reading of peers; Raft sends again what it must. */
+/** Reading from peers pauses when the mailbox holds this many inputs. Raft resends whatever it needs. */
 const mailboxMax = 16_384;
 /** A leader that stops waits this long for another to take over. */
 const handOverMs = 1_500;
@@ -124,7 +124,7 @@ export class RaftRunner {
     });
   }
 
-  /** A leader hands over first; then nothing is said to anybody any more. */
+  /** A leader transfers leadership first. After that, no more messages are sent. */
   async stop(): Promise<void> {
     this.#pump.push({ kind: "handOver" });
     const giveUpAt = this.#now() + (this.#isLeaderOfOthers() ? handOverMs : 0);
@@ -149,7 +149,7 @@ export class RaftRunner {
     this.#pump.push({ kind: "addressed", advertised });
   }
 
-  /** Of the peers' port. A certificate that others would refuse is not taken up. */
+  /** Replaces the peer port's credentials, unless other nodes would reject the certificate. */
   setCredentials(credentials: Credentials): void {
     const { config, supervisor } = this.#context;
     const fault = ownCertificateFault(config.identity.nodeId, credentials.cert);
@@ -222,16 +222,16 @@ export class RaftRunner {
   }
 
   #carryOut(effects: RaftActorEffects): void {
-    // Before anything is sent: what is meant for a member must not reach the directory that it had before.
+    // Before anything is sent: a message for a member must not reach its previous incarnation.
     if (effects.peers !== null) this.#connectTo(effects.peers.members);
-    // Peers first: what goes to their disks has further to go than what goes to the own one.
+    // Peers first: a write to their disks takes longer than one to the local disk.
     this.#sendToPeers(effects);
     this.#log.send(effects.toLog);
     this.#store.send(effects.toStore);
     if (effects.toStore.some(({ kind }) => kind === "apply")) {
       this.#applyLag.onHandedOn(startedCore(this.#state).log.emittedIndex, this.#now());
     }
-    // Before ingress is notified: it reads the board as soon as it knows that the core has started.
+    // Before ingress is notified: it reads the shared counters as soon as it knows that the core has started.
     showOnBoard(this.#state, this.#context.board, this.#links.queuedBytes());
     this.#ingress.send(effects.toIngress);
     if (effects.beginsDeferral)

@@ -1,7 +1,7 @@
 /**
  * @module
- * Snapshot chunks between the store's disk and a peer's connection, one at a time in each direction. They pass
- * through the raft thread, which owns the sockets, and never through the core.
+ * Moves snapshot chunks between the store's disk and a peer's connection, one at a time in each direction. They pass
+ * through the raft thread, which owns the sockets, but never through the core.
  */
 
 import type { LogIndex, NodeId, SnapshotMetadata } from "../../raft/types.ts";
@@ -16,7 +16,7 @@ import type { ReadSnapshotPart, SnapshotPart } from "../transport/snapshot-sende
 
 const chunkBytesMax = 1024 * 1024;
 
-/** Whoever waits for an answer, and what that says when it is not of an earlier transfer. */
+/** A pending request to the store, with the fields that distinguish its response from one for an earlier transfer. */
 interface Waiting<T> {
   readonly lastIncludedIndex: LogIndex;
   readonly offset: number;
@@ -30,7 +30,7 @@ interface WaitingForStored extends Waiting<SnapshotAck> {
 
 export class SnapshotTraffic {
   readonly #toStore: (message: ReadSnapshotChunk | StoreSnapshotChunk) => void;
-  /** By the peer that the snapshot goes to, or comes from. */
+  /** Pending requests, by the peer that receives or sends the snapshot. */
   readonly #reading = new Map<NodeId, Waiting<SnapshotPart>>();
   readonly #storing = new Map<NodeId, WaitingForStored>();
 
@@ -38,7 +38,10 @@ export class SnapshotTraffic {
     this.#toStore = toStore;
   }
 
-  /** Reads the chunks of one snapshot for one peer. Rejects when the snapshot is gone or damaged, or another transfer began. */
+  /**
+   * Returns a reader of one snapshot's chunks for one peer. It rejects if the snapshot is gone or damaged, or another
+   * transfer started.
+   */
   reader(to: NodeId, { lastIncludedIndex, lastIncludedTerm }: SnapshotMetadata): ReadSnapshotPart {
     return (offset) =>
       new Promise((resolve, reject) => {
@@ -49,7 +52,10 @@ export class SnapshotTraffic {
       });
   }
 
-  /** Hands a chunk to the store; resolves when it has it, for the last one when the whole is verified and durable. */
+  /**
+   * Sends a chunk to the store, and resolves when it is stored. For the last chunk, the whole snapshot is then verified
+   * and durable.
+   */
   store(chunk: Omit<StoreSnapshotChunk, "kind">): Promise<SnapshotAck> {
     return new Promise((resolve, reject) => {
       this.#storing.get(chunk.from)?.reject(new Error("another snapshot comes from the same peer"));
@@ -76,8 +82,8 @@ export class SnapshotTraffic {
   #settleStored({ from, lastIncludedIndex, offset, last, accepted }: SnapshotChunkStored): void {
     const waiting = this.#storing.get(from);
     if (waiting?.lastIncludedIndex !== lastIncludedIndex || waiting.last !== last) return;
-    // One that was refused says from where to start again, which tells nothing of the chunk; and one that is accepted
-    // may have been there already, with others after it.
+    // A rejection's offset is where to restart, so it does not identify the chunk. An accepted chunk may have been
+    // stored already, with others after it.
     if (accepted && offset < waiting.offset) return;
     this.#storing.delete(from);
     waiting.resolve({ offset, accepted });

@@ -1,6 +1,6 @@
 /**
  * @module
- * The raft actor on its thread: peer links, edges and the tick, pumped into turns.
+ * Starts the raft actor on its thread, with its peer links, channels and tick timer.
  */
 
 import { StartError } from "../../base/errors/balsa-error.ts";
@@ -11,9 +11,9 @@ import type { ActorContext, RunningActor } from "../runtime/context.ts";
 import { RaftRunner } from "./run-raft.ts";
 
 /**
- * Resolves once peers can connect; the core begins when log and store have opened.
+ * Resolves once peers can connect. The core starts when the log and the store have opened.
  *
- * Throws `StartError` when the peer address cannot be listened on, or the node's certificate is another's.
+ * Throws a `StartError` if the peer address cannot be bound, or the certificate belongs to another node.
  */
 export async function startRaft(context: ActorContext<RaftConfig>): Promise<RunningActor> {
   const { peerTls, identity } = context.config;

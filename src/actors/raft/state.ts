@@ -1,6 +1,6 @@
 /**
  * @module
- * What the raft actor knows beside its core.
+ * The raft actor's state around its core.
  */
 
 import { assert } from "../../base/errors/assert.ts";
@@ -32,22 +32,22 @@ import { createFreshness, type Freshness } from "./freshness.ts";
 import { PackedRuns } from "./packed-runs.ts";
 import type { Lag } from "./report/member-lag.ts";
 
-/** Ingress asks under ids from 1; the actor's own asks have ids from here on. */
+/** The first id of the actor's own read index requests. Those of ingress start at 1. */
 export const ownReadIdsFrom: number = 2 ** 52;
 
-/** Ingress proposes under ids from 1; what the store proposes has none, since nobody waits for its answer. */
+/** The id of the store's proposals, whose results no request waits for. Those of ingress start at 1. */
 export const ownProposalId = 0;
 
-/** Without reads of clients, this node confirms how fresh it is this often. */
+/** Without client reads, this node confirms its freshness this often. */
 export const ownReadTicks = 2;
 
 export interface Space {
   own: Room;
-  /** The last word of each other node, while it says anything. */
+  /** The latest notice from each node that reports a shortage. */
   readonly heard: Map<NodeId, { readonly notice: SpaceNotice; ticksLeft: number }>;
   /** What ingress was told last. */
   shown: SpaceChanged;
-  /** To whom this node has said who is short, and how long ago; null while nobody is. */
+  /** The last notice sent, with its term and recipients, as JSON; null while there is no shortage to report. */
   said: string | null;
   ticksSinceSaid: number;
 }
@@ -57,21 +57,21 @@ export function createSpace(): Space {
   return { own: "ample", heard: new Map(), shown, said: null, ticksSinceSaid: 0 };
 }
 
-/** How stamps stood to this node's clock when they ended: the least since its term began. */
+/** The smallest offset in this term between an entry timestamp and the local time at which it stopped being used. */
 export interface StampEnds {
   readonly term: Term;
   readonly leastOffsetMs: number;
-  /** Ticks since the store was told. */
+  /** Ticks since the time was last sent to the store. */
   readonly untoldTicks: number;
 }
 
 /** The state hashes that a node keeps to compare its state with that of other members. */
 export interface Comparison {
-  /** This node's newest, ascending; as many as `ownMarksMax`. */
+  /** This node's newest state hashes, ascending; at most `ownHashesMax`. */
   own: readonly StateMark[];
-  /** While this node leads: the newest of each other member. */
+  /** On the leader: the newest state hash of each other member. */
   readonly heard: Map<NodeId, StateMark>;
-  /** While this node leads; one a member. Replaced, never changed. */
+  /** On the leader: at most one alarm per member. Replaced, never mutated. */
   alarms: readonly StateMismatch[];
 }
 
@@ -82,7 +82,7 @@ function createComparison(): Comparison {
 /** The leader's record of one member. Times are counted in ticks, so they stand still while the leader is paused. */
 export interface MemberRecord {
   silentMs: number;
-  /** The member's last report; null before the first one, after it expired, and below level 5. */
+  /** The member's last report; null before the first one, after it expired, and below cluster version 5. */
   report: ApplyReport | null;
   reportAgeMs: number;
   /** Null while the member is unreachable. */
@@ -96,7 +96,7 @@ export interface Health {
   sinceSentMs: number;
   /** Empty unless this node is the leader. */
   readonly records: Map<NodeId, MemberRecord>;
-  /** What ingress was sent last. Replaced, never changed. */
+  /** The last list sent to ingress. Replaced, never mutated. */
   published: readonly MemberHealth[];
 }
 
@@ -106,9 +106,9 @@ function createHealth(): Health {
 
 export interface RaftActorState {
   readonly config: RaftConfig;
-  /** Null until the ports that were left to the system are known. */
+  /** Null until the ports that the system chooses are known. */
   advertised: AdvertisedAddresses | null;
-  /** Null until log and store have said what they hold. */
+  /** Null until the log and the store have reported their contents. */
   core: RaftState | null;
   logOpened: LogOpened | null;
   storeOpened: StoreOpened | null;
@@ -120,41 +120,41 @@ export interface RaftActorState {
   ownReadId: number;
   ticksSinceOwnRead: number;
   appliedIndex: number;
-  /** As the board had it at the last turn. */
+  /** The shared counter's value at the last step. */
   applySteps: number;
-  /** After the last configuration entry handed to the store. */
+  /** The configuration after the last configuration entry sent to the store. */
   handedOnConfiguration: Configuration;
   newestSnapshot: SnapshotMetadata | null;
-  /** Proposals that were accepted, and of which ingress has not heard. */
+  /** Accepted proposals that ingress has not been notified of. */
   accepted: ProposalAccepted[];
   /** Whether `deferralOver` is still to come. */
   isDeferring: boolean;
-  /** What ingress was told last. */
+  /** The last status sent to ingress. */
   shown: LeadershipChanged | null;
-  /** Ingress waits to know the configuration as of this index; null: it does not wait. */
+  /** The index as of which ingress waits for the configuration; null if it does not wait. */
   configurationAwaitedAt: LogIndex | null;
-  /** The term in which this node leads, as the store was told; null when it does not. */
+  /** The term in which this node leads, as last sent to the store; null if it does not lead. */
   leadingTermShown: Term | null;
-  /** Null until this node leads. */
+  /** Null until this node is the leader. */
   stampEnds: StampEnds | null;
   logBytes: number;
-  /** The least that it had since the last snapshot was made: what a snapshot does not free. */
+  /** The log's smallest size since the last snapshot: the part that a snapshot does not free. */
   logBytesLeast: number;
   snapshotBytes: number;
-  /** As last seen on the board. */
+  /** The shared counter's value at the last step. */
   logAllowanceBytes: number;
   snapshotUnderWay: boolean;
-  /** The newest snapshot transfer to each peer that has not ended, by its number. */
+  /** The id of the newest unfinished snapshot transfer to each peer. */
   readonly transfers: Map<NodeId, number>;
   lastTransfer: number;
-  /** Of the process that spoke last as the present leader, when that is another node. */
+  /** The incarnation in the current leader's last message, if that is another node. */
   leaderIncarnation: string;
   /** The latest list of members that another node reported (`revoked-peers.ts`), and when one may be requested again. */
   newestMembers: MembersResponse | null;
   nextMembersRequestMs: number;
-  /** When each member was heard last. */
+  /** When each member's last message arrived. */
   readonly heardAtMs: Map<NodeId, number>;
-  /** Asks of ingress that wait for the leader's answer, by id: ticks left. */
+  /** The ticks left for each progress query that waits for the leader's response, by id. */
   readonly inspections: Map<number, number>;
 }
 
@@ -171,7 +171,7 @@ export function createRaftActor(config: RaftConfig): RaftActorState {
     space: createSpace(),
     health: createHealth(),
     ownReadId: ownReadIdsFrom,
-    // Due at the first tick: until it is confirmed how fresh this node is, it is not ready.
+    // Due at the first tick: the node is not ready until its freshness is confirmed.
     ticksSinceOwnRead: ownReadTicks,
     appliedIndex: 0,
     applySteps: 0,
@@ -202,8 +202,8 @@ function areKnown({ httpAdvertise, raftAdvertise }: AdvertisedAddresses): boolea
   return !httpAdvertise.endsWith(":0") && !raftAdvertise.endsWith(":0");
 }
 
-/** The core, where only a started actor can be. */
+/** The core, for code that runs only after it has started. */
 export function startedCore(state: RaftActorState): RaftState {
-  assert(state.core !== null, "log and store open before anything is asked of them");
+  assert(state.core !== null, "log and store open before any request is sent to them");
   return state.core;
 }

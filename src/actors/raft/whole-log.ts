@@ -1,10 +1,9 @@
 /**
  * @module
- * What a node has, whole: its state, and on top of it every entry of its log. For a command that plays raft's part while no
- * node runs.
+ * Applies a node's entire log to its state, for offline commands that take the raft actor's role.
  *
- * A node applies an entry only once it has heard that it is committed. A survivor may hold entries that were acknowledged,
- * and never hear of it. So all of them count here. One that was not committed has an unknown outcome, and may take effect.
+ * A node applies an entry only once it learns that it is committed. A survivor may hold acknowledged entries and never
+ * learn that, so all entries are applied here. An uncommitted entry has an unknown outcome, so it may take effect.
  */
 
 import { assert } from "../../base/errors/assert.ts";
@@ -17,7 +16,7 @@ import { bootFrom } from "./boot.ts";
 
 const readBytesMax = 4 * 1024 * 1024;
 
-/** An actor that was opened. `ask` sends, and resolves with the next message of that kind. */
+/** An opened actor. `ask` sends messages, and resolves with the next reply of that kind. */
 interface Asked<Opened, Received extends { readonly kind: string }, Sent> {
   readonly opened: Opened;
   ask<Kind extends Received["kind"]>(
@@ -30,8 +29,8 @@ type AskedLog = Asked<LogOpened, LogToRaft, RaftToLog>;
 type AskedStore = Asked<StoreOpened, StoreToRaft, RaftToStore>;
 
 /**
- * Applies the rest of the log to the state. Gives the configuration of the state and all that follow it. Throws a LostDataError
- * if log and state are not of the same time.
+ * Applies the rest of the log to the state. Returns the state's configuration and all later ones. Throws a
+ * LostDataError if the log and the state are from different points in time.
  */
 export async function applyWholeLog(log: AskedLog, store: AskedStore): Promise<readonly Configuration[]> {
   const { lastIndex } = log.opened;
@@ -55,7 +54,7 @@ export async function applyWholeLog(log: AskedLog, store: AskedStore): Promise<r
   return known;
 }
 
-/** What the log no longer holds is in the snapshot that it starts after. */
+/** Installs the snapshot that the log starts after, if the state has not reached it. */
 async function beginAfterSnapshot(
   log: LogOpened,
   store: AskedStore,

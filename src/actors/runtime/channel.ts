@@ -1,14 +1,14 @@
 /**
  * @module
- * One edge of the data plane, as one of its two actors holds it: a MessagePort that carries CBOR frames, each
- * an array of messages, in order.
+ * One end of a data channel between two actors: a MessagePort that carries CBOR frames, each an ordered array of
+ * messages.
  */
 
 import type { MessagePort } from "node:worker_threads";
 import { decodePosted, encodePosted, type Posted } from "../../base/cbor/codec.ts";
 import type { Board, BoardCell } from "./shared-counters.ts";
 
-/** How messages stand in a frame. Both ends of an edge have to agree on those that it carries. */
+/** How messages are represented in a frame. Both ends of a channel must use the same forms. */
 export interface MessageForms {
   readonly pack: (message: unknown) => unknown;
   readonly unpack: (packed: unknown) => unknown;
@@ -37,7 +37,7 @@ export class Edge<Received, Sent> {
     this.#received = `${peer}>${own}:received` as BoardCell;
   }
 
-  /** Sends one frame; nothing when there is nothing to say. */
+  /** Sends the messages as one frame; nothing if there are none. */
   send(messages: readonly Sent[]): void {
     if (messages.length === 0) return;
     const frame = encodePosted(messages.map(this.#forms.pack));
@@ -46,7 +46,7 @@ export class Edge<Received, Sent> {
     else this.#port.postMessage(frame, [frame.buffer]);
   }
 
-  /** Hears frames from now on. Byte strings in the messages are views of their frame. */
+  /** Starts to receive frames. Byte strings in the messages are views of their frame. */
   onMessages(listener: (messages: readonly Received[], frameBytes: number) => void): void {
     this.#port.on("message", (frame: Posted) => {
       this.#board.add(this.#received, 1);

@@ -1,7 +1,6 @@
 /**
  * @module
- * The one clock that all threads of a process read alike. (`performance.now()` counts from each thread's own
- * start.)
+ * A monotonic clock that all threads of a process share. (`performance.now()` counts from each thread's own start.)
  */
 
 /** Milliseconds of the system's monotonic clock, the same on every thread of this machine. */

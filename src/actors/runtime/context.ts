@@ -1,6 +1,6 @@
 /**
  * @module
- * What an actor is given when its thread starts.
+ * What an actor receives when its thread starts.
  */
 
 import type { Credentials } from "../../base/tls/credentials.ts";
@@ -12,7 +12,7 @@ export type ActorName = "ingress" | "raft" | "log" | "store";
 
 export const actorNames: readonly ActorName[] = ["log", "store", "raft", "ingress"];
 
-/** The pairs that talk to each other, each over a channel of its own. */
+/** The pairs of actors that exchange messages, each over its own channel. */
 export const actorEdges: readonly (readonly [ActorName, ActorName])[] = [
   ["ingress", "raft"],
   ["raft", "log"],
@@ -20,7 +20,7 @@ export const actorEdges: readonly (readonly [ActorName, ActorName])[] = [
   ["store", "ingress"],
 ];
 
-/** What of a node's links to its peers is cut, by their ids: nothing is sent to `to`, nothing is heard from `from`. */
+/** The peers whose links to a node are cut, by id: nothing is sent to `to`, and nothing is received from `from`. */
 export interface LinkCuts {
   readonly to: readonly string[];
   readonly from: readonly string[];
@@ -32,7 +32,7 @@ export interface AdvertisedAddresses {
   readonly raftAdvertise: string;
 }
 
-/** Where a peer is, as it says itself: its id and the `host:port` of its raft listener. */
+/** A peer's id, and the `host:port` that it advertises for its Raft listener. */
 export interface PeerPlace {
   readonly id: string;
   readonly raftAddr: string;
@@ -46,34 +46,43 @@ export interface ActorContext<Config> {
   readonly name: ActorName;
   readonly config: Config;
   readonly board: Board;
-  /** The data plane to that actor, or from ingress to main. One edge object a call: ask once. */
+  /**
+   * Opens the data channel to that actor, or from ingress to main. Each call creates a new object, so call it once per
+   * peer.
+   */
   edge<Received, Sent>(peer: ActorName | "main"): Edge<Received, Sent>;
   readonly supervisor: Supervisor;
-  /** Ends this node, naming this actor. Nothing is sent after it. */
+  /** Stops the node with an error that names this actor. Nothing is sent afterwards. */
   fail(cause: unknown): void;
 }
 
-/** What an actor asks of main, over the control plane. A call that main ends under never settles: its thread ends with it. */
+/**
+ * An actor's calls to the main thread, over the control plane. If main stops during a call, it never settles, and the
+ * thread ends too.
+ */
 export interface Supervisor {
   /** Opens main's handle on a LevelDB directory, before this thread does, so that it outlives this thread's. */
   keep(realPath: string): Promise<void>;
   release(realPath: string): Promise<void>;
-  /** The listener of this actor is bound to that port. */
+  /** Reports the port that this actor's listener is bound to. */
   listening(port: number): void;
   log(level: "debug" | "info" | "warn" | "error", message: string, fields?: LogFields): void;
 }
 
-/** What a started actor lets main do with it. */
+/** The main thread's interface to a started actor. */
 export interface RunningActor {
-  /** Finishes what runs and closes all that the actor owns. */
+  /** Finishes the work in flight, and closes everything that the actor owns. */
   stop(): Promise<void>;
-  /** Fault switch, of the one actor that has links: replaces what was cut before. */
+  /** Raft actor only. Fault injection: replaces the previous cuts. */
   setCuts?(cuts: LinkCuts): void;
-  /** Where others reach this node, once both of its listeners are bound: of those that tell others. */
+  /** Ingress and raft only. Sets this node's advertised addresses, once both of its listeners are bound. */
   setAddresses?(advertised: AdvertisedAddresses): void;
-  /** In place of those that it was started with: of the port that it listens on, and of the nodes' for whoever talks to nodes. */
+  /**
+   * Replaces the TLS credentials of a port: one that the actor listens on, or the peer port if the actor calls other
+   * nodes.
+   */
   setCredentials?(port: TlsPort, credentials: Credentials): void;
-  /** Where peers are that cannot tell so themselves: of the one actor that has links. */
+  /** Raft actor only. Supplies the addresses of peers that cannot advertise them in a handshake. */
   expectPeers?(places: readonly PeerPlace[]): void;
 }
 

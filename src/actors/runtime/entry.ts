@@ -1,6 +1,6 @@
 /**
  * @module
- * The inside of an actor's thread: joins its ports to the actor and reports how it ends.
+ * The worker's side of an actor thread: connects its ports to the actor, and reports how it ends.
  */
 
 import { type MessagePort, parentPort, workerData } from "node:worker_threads";
@@ -39,7 +39,7 @@ export function runActor<Config>(start: StartActor<Config>, forms: MessageForms 
 function contextOf<Config>(
   data: ThreadData,
   forms: MessageForms,
-  { board, supervisor, fail }: Pick<ActorContext<Config>, "board" | "supervisor" | "fail">,
+  { board, supervisor, fail }: Pick<ActorContext<Config>, "counters" | "supervisor" | "fail">,
 ): ActorContext<Config> {
   return {
     name: data.name,
@@ -67,7 +67,7 @@ function supervisorOf(
   };
 }
 
-/** Where the node stands as a line is said: its term, and how far it knows the log to be committed. */
+/** The node's current term and commit index, which are added to each log line. */
 function termAndIndexOn(board: Board): LogFields {
   if (board.get("raftStarted") === 0) return {};
   return { term: board.get("term"), index: board.get("commitIndex") };
@@ -75,7 +75,7 @@ function termAndIndexOn(board: Board): LogFields {
 
 function tellLateness(supervisor: Supervisor, name: ActorName, lateMs: number): void {
   const milliseconds = Math.round(lateMs);
-  supervisor.log("warn", `the ${name} thread stood still for ${milliseconds} ms`, { milliseconds });
+  supervisor.log("warn", `the ${name} thread was blocked for ${milliseconds} ms`, { milliseconds });
 }
 
 function controlOf(started: Promise<RunningActor>): ThreadControl {
@@ -86,7 +86,8 @@ function controlOf(started: Promise<RunningActor>): ThreadControl {
     },
     exit: () => process.exit(1),
     stall(milliseconds) {
-      // Only after this call has been answered; then nothing runs on this thread until the time is over.
+      // Blocks only after this call has returned its response. Then nothing runs on this thread until the time has
+      // passed.
       setImmediate(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, milliseconds));
     },
     async setCuts(cuts) {
@@ -110,11 +111,11 @@ function controlOf(started: Promise<RunningActor>): ThreadControl {
 
 function portTo(data: ThreadData, peer: string): MessagePort {
   const port = data.edges[peer];
-  if (port === undefined) throw new RangeError(`${data.name} has no edge to ${peer}`);
+  if (port === undefined) throw new RangeError(`${data.name} has no channel to ${peer}`);
   return port;
 }
 
-/** Nothing that this thread has in hand leaves after this. */
+/** Reports the failure and exits. No pending message of this thread is sent afterwards. */
 function endThread(data: ThreadData, cause: unknown): never {
   for (const port of Object.values(data.edges)) port.close();
   const last: ThreadFailed = { kind: "failed", failure: failureOf(cause) };

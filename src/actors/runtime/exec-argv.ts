@@ -1,9 +1,9 @@
 /**
  * @module
- * Which of Node's own flags the threads of a node are started with.
+ * Selects the Node.js flags that a node's threads start with.
  */
 
-/** How modules are found and loaded, and what is said of warnings. They take a value, behind `=` or as the next word. */
+/** Flags for module loading and warnings that take a value, after `=` or as the next argument. */
 const withValue: ReadonlySet<string> = new Set([
   "--conditions",
   "--disable-warning",
@@ -28,10 +28,10 @@ const withoutValue: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * What a thread takes for `execArgv`; undefined: all that the process has.
+ * The `execArgv` for a thread; undefined to inherit all of the process's flags.
  *
- * `--input-type` is for code given with `--eval` or on stdin, and Node starts no thread from a file with it. A thread
- * cannot take all flags from a list either (those of V8, for example), so only these are handed on then.
+ * `--input-type` is for code from `--eval` or stdin, and with it Node starts no thread from a file. An explicit list
+ * cannot hold every flag either (V8's, for example), so in that case only the flags above are passed on.
  */
 export function threadFlags(processFlags: readonly string[]): string[] | undefined {
   if (!processFlags.some((flag) => nameOf(flag) === "--input-type")) return undefined;

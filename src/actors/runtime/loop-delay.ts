@@ -1,13 +1,13 @@
 /**
  * @module
- * How late an event loop runs its timers, shown on the board.
+ * Measures how late an event loop runs its timers, and records that in the shared counters.
  */
 
 import type { Board, BoardHistogram } from "./shared-counters.ts";
 
-/** Each sample wakes the thread, also of an idle node. */
+/** Each sample wakes the thread, even on an idle node. */
 const sampleMs = 1_000;
-/** A loop that is later than this is news: nothing on its thread has run for so long. */
+/** A delay of at least this is reported as a stall: nothing on the thread ran for that long. */
 const newsMs = 1_000;
 
 /** Measures the loop of the calling thread until `clearInterval`; keeps no process alive. */

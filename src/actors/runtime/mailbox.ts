@@ -1,17 +1,17 @@
 /**
  * @module
- * Turns: an actor's inputs gather in a mailbox while the event loop polls, and are stepped through together
- * right after (libuv's check phase). So all that came in one round leaves as one append, one frame a peer.
+ * An actor's mailbox. Inputs queue up while the event loop polls, and are handled in one step right afterwards (libuv's
+ * check phase). So all inputs of one iteration result in one append, and one frame per peer.
  *
- * A thread that was asleep has nothing to gather: a prompt input that woke it has its turn as soon as its handler returns.
- * The thread has to sleep again before the next such turn, so these turns never keep timers or sockets waiting.
+ * A thread that was idle has nothing to batch: an immediate input that woke it is handled as soon as its event handler
+ * returns. The thread must be idle again before the next such step, so these steps never starve timers or sockets.
  */
 
 import { performance } from "node:perf_hooks";
 
 /**
- * When an input has its turn. `prompt`: at once if the thread has slept since its last turn, else as `gathered`.
- * `gathered`: after the event loop has polled. `patient`: with the next turn, and it begins none.
+ * When an input is handled. `immediate`: at once if the thread has been idle since its last step, otherwise like
+ * `batched`. `batched`: after the event loop has polled. `deferred`: with the next step, without scheduling one.
  */
 export type Urgency = "prompt" | "gathered" | "patient";
 
@@ -20,16 +20,16 @@ const { nodeTiming } = performance;
 const resolved = Promise.resolve();
 
 export interface PumpLimits {
-  /** Inputs of one turn; the rest waits for the next, so that sockets and ticks are served in between. */
+  /** The most inputs in one step. The rest wait for the next step, so that sockets and ticks are served in between. */
   readonly inputsPerTurnMax: number;
 }
 
-/** Gathers inputs and hands them over, a turn at a time, outside of every event handler. */
+/** Queues inputs, and passes them to the actor one step at a time, outside any event handler. */
 export class Pump<Input> {
   #mailbox: Input[] = [];
   #scheduled = false;
   #stopped = false;
-  /** How long the event loop had slept in all, at the last turn. */
+  /** The event loop's total idle time at the last step. */
   #sleptMs: number = nodeTiming.idleTime;
   readonly #turn: (inputs: readonly Input[]) => void;
   readonly #limits: PumpLimits;
@@ -49,14 +49,14 @@ export class Pump<Input> {
     if (urgency !== "patient") this.#schedule(urgency);
   }
 
-  /** Steps through the input, and what waits, at once: for what ends outside of every event handler. */
+  /** Adds the input and runs a step synchronously. For work that completes outside any event handler. */
   finish(input: Input): void {
     if (this.#stopped) return;
     this.#mailbox.push(input);
     this.#step();
   }
 
-  /** Drops what waits and takes no more. */
+  /** Drops the queued inputs, and accepts no more. */
   stop(): void {
     this.#stopped = true;
     this.#mailbox = [];

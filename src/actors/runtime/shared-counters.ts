@@ -1,17 +1,18 @@
 /**
  * @module
- * Counters in shared memory, through which each actor publishes its progress. Each cell has one writer and any number of
- * readers, and stays readable while its writer is stalled.
+ * Counters in shared memory, through which each actor publishes its progress. Each cell has one writer and any number
+ * of readers, and stays readable while its writer is stalled.
  *
  * Status and metrics read them, and so does code that correctness depends on. Ingress releases waiting reads by
- * `appliedIndex` and `settingsIndex`, and finds unwritten rows by `pendingBatch`. Raft learns the store's progress here,
- * and the store checks `stateAwaited` before it notifies ingress. So the order in which a writer sets its cells matters.
+ * `appliedIndex` and `metadataIndex`, and finds unwritten rows by `pendingBatch`. Raft learns the store's progress
+ * here, and the store checks `stateAwaited` before it notifies ingress. So the order in which a writer sets its cells
+ * matters.
  */
 
-/** Single numbers, each written by one actor. Whole, up to 2^53. */
+/** Integers up to 2^53, each written by one actor. */
 export const boardCells = [
   // raft
-  /** 1 once log and state have been read and the core exists: before that the cells below say nothing. */
+  /** 1 once log and state have been read and the core exists. Until then, the cells below are meaningless. */
   "raftStarted",
   "role",
   "term",
@@ -25,11 +26,11 @@ export const boardCells = [
   "termsSeen",
   "peerQueueBytes",
   "leaderKnown",
-  /** When the newest confirmed read index that is applied here was asked for, in monotonic ms; see Balsa-Age-Ms. */
+  /** When the newest read index that is confirmed and applied here was requested, in monotonic ms; see Balsa-Age-Ms. */
   "freshAtMs",
-  /** Members whose state is not this leader's; 0 while this node does not lead. */
+  /** The number of members whose state differs from this leader's; 0 unless this node leads. */
   "stateMismatches",
-  /** 1 while the cluster refuses new data for want of disk space. */
+  /** 1 while the cluster rejects new data for lack of disk space. */
   "storageFull",
   /** 1 while the chunks of a leader's snapshot arrive, and 1 while that snapshot is installed. */
   "receivingSnapshot",
@@ -40,7 +41,7 @@ export const boardCells = [
   /** The number of the batch that is applied, and in the redo file, while LevelDB may lack it; 0 for none. */
   "pendingBatch",
   "revisionApplied",
-  /** The last entry that may have changed settings; shown before `appliedIndex`. */
+  /** The last entry that may have changed the cluster metadata. Published before `appliedIndex`. */
   "settingsIndex",
   "appliedIndex",
   /** When `appliedIndex` moved last, in monotonic microseconds. */
@@ -52,23 +53,23 @@ export const boardCells = [
   /** Bytes of superseded versions that this node holds. */
   "historyBytes",
   "leases",
-  /** Idempotency keys that are remembered. */
+  /** The number of idempotency records. */
   "sessions",
   "sessionBytes",
   "writeSessions",
   "writeSessionBytes",
-  /** What the fullest disk of the data directory has left, and what is to be kept free there; 0 when it does not say. */
+  /** The free space and the reserve on the data directory's fullest disk; 0 if unknown. */
   "diskAvailableBytes",
   "diskReserveBytes",
   /** How large the log may grow before a snapshot is worth its cost. */
   "logAllowanceBytes",
   // ingress
-  /** 1 while ingress waits for the state to move on: the store then tells it of every batch. */
+  /** 1 while ingress waits for the state to advance. The store then notifies it of every batch. */
   "stateAwaited",
   // main
-  /** 1 if this node makes backups by itself. */
+  /** 1 if this node takes scheduled backups. */
   "backupsScheduled",
-  /** When the newest of them was made, in milliseconds since 1970; 0: there is none. */
+  /** When the newest scheduled backup was taken, in milliseconds since 1970; 0 if there is none. */
   "backupAtMs",
   /** 1 from when this node finds its data lost until it is a ready member again. */
   "resyncing",
@@ -80,7 +81,7 @@ export const boardCells = [
   /** Reads, writes and sweeps of the log: the difference is how many are in flight. */
   "logTasksStarted",
   "logTasksDone",
-  // frames sent and received on each edge: the difference is the depth of its queue
+  // Frames sent and received on each channel. The difference is the depth of its queue.
   "ingress>raft:sent",
   "ingress>raft:received",
   "raft>ingress:sent",
@@ -107,13 +108,13 @@ export type BoardCell = (typeof boardCells)[number];
 
 /** Distributions, each written by one actor, in microseconds. */
 export const boardHistograms = [
-  /** Between two rounds of heartbeats of this node while it leads. */
+  /** The time between two heartbeat rounds of this node while it leads. */
   "heartbeatGap",
-  /** Between two heartbeats heard from the leader. */
+  /** The time between two heartbeats received from the leader. */
   "heartbeatHeardGap",
-  /** One synced batch of the log. */
+  /** The duration of one synced log write. */
   "logSync",
-  /** From committed to applied, by batch. */
+  /** The time from commit to apply, per batch. */
   "applyLag",
   "applyBatch",
   /** How late the event loop of each actor ran a timer. */
@@ -144,7 +145,7 @@ function makeBounds(): number[] {
 /** Upper bounds in microseconds, inclusive, ascending: 12 µs to 51 s. */
 export const histogramBounds: readonly number[] = makeBounds();
 
-/** The bucket of a value: the first whose bound is not below it, or the one above all. */
+/** The bucket of a value: the first whose bound is not below it, or the overflow bucket. */
 export function bucketOf(microseconds: number): number {
   let from = 0;
   let to = histogramBounds.length;
@@ -156,7 +157,7 @@ export function bucketOf(microseconds: number): number {
   return from;
 }
 
-/** Each histogram: a count a bucket, one above all bounds, and the sum of what was recorded. */
+/** Cells per histogram: one count per bucket, one for values above all bounds, and the sum of all values. */
 const histogramCells = histogramBounds.length + 2;
 const cellsTotal = boardCells.length + boardHistograms.length * histogramCells;
 
@@ -167,7 +168,7 @@ export function createBoardMemory(): SharedArrayBuffer {
 export class Board {
   readonly memory: SharedArrayBuffer;
   readonly #cells: BigInt64Array;
-  /** What was set here last: most turns change few cells. */
+  /** The last value set through this object, to skip redundant stores: most steps change few cells. */
   readonly #set: Float64Array = new Float64Array(boardCells.length).fill(Number.NaN);
 
   constructor(memory: SharedArrayBuffer) {
@@ -179,7 +180,7 @@ export class Board {
     return Number(Atomics.load(this.#cells, position(cellAt, cell)));
   }
 
-  /** Only the cell's one writer may call this, and `add` for no such cell. */
+  /** Only the cell's writer may call this. Never mix `set` and `add` on one cell. */
   set(cell: BoardCell, value: number): void {
     const at = position(cellAt, cell);
     if (this.#set[at] === value) return;
@@ -187,12 +188,12 @@ export class Board {
     Atomics.store(this.#cells, at, BigInt(value));
   }
 
-  /** Only the cell's one writer may call this. */
+  /** Only the cell's writer may call this. */
   add(cell: BoardCell, amount: number): void {
     Atomics.add(this.#cells, position(cellAt, cell), BigInt(amount));
   }
 
-  /** Only the histogram's one writer may call this. */
+  /** Only the histogram's writer may call this. */
   record(histogram: BoardHistogram, microseconds: number): void {
     const start = this.#start(histogram);
     const whole = Math.max(0, Math.round(microseconds));
@@ -216,6 +217,6 @@ export class Board {
 
 function position(positions: ReadonlyMap<string, number>, name: string): number {
   const found = positions.get(name);
-  if (found === undefined) throw new RangeError(`the board has no ${name}`);
+  if (found === undefined) throw new RangeError(`there is no shared counter ${name}`);
   return found;
 }

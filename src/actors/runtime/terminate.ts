@@ -1,19 +1,22 @@
 /**
  * @module
- * Terminates the threads of actors, each only when its latch allows it (src/base/async/termination-latch.ts).
+ * Terminates actor threads, each only when its `TerminationLatch` allows it.
  */
 
 import type { Worker } from "node:worker_threads";
 import type { TerminationLatch } from "../../base/async/termination-latch.ts";
 import { sleep } from "../../base/async/timer.ts";
 
-/** For a latch as the process exits. It is held for microseconds, longer on a slow disk, and for ever by a thread that died. */
+/**
+ * How long the exiting process waits for a latch. A latch is held for microseconds, longer on a slow disk, and forever
+ * by a dead thread.
+ */
 const exitWaitMsMax = 30_000;
 
-/** Of all crews in this process, until they end. */
+/** The running actor threads of all nodes in this process. */
 const threads = new Map<Worker, TerminationLatch>();
 
-/** Called once for each thread, as it is made. */
+/** Call it once for each new thread. */
 export function enrolThread(worker: Worker, latch: TerminationLatch): void {
   if (threads.size === 0) process.on("exit", closeLatches);
   threads.set(worker, latch);
@@ -23,13 +26,13 @@ export function enrolThread(worker: Worker, latch: TerminationLatch): void {
   });
 }
 
-/** Resolves when it has ended. */
+/** Resolves when the thread has ended. */
 export async function terminateThread(worker: Worker): Promise<void> {
   while (threads.get(worker)?.close() === false) await sleep(1);
   await worker.terminate();
 }
 
-/** Ends them all. False when one goes on after `waitMsMax`: it waits for the system. */
+/** Terminates all threads. Returns false if one is still running after `waitMsMax`, blocked in a system call. */
 export async function endThreads(waitMsMax: number): Promise<boolean> {
   const ended = Promise.all([...threads.keys()].map(terminateThread));
   await Promise.race([ended, sleep(waitMsMax)]);

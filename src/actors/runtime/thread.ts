@@ -1,6 +1,6 @@
 /**
  * @module
- * What main hands to an actor's thread and what the thread tells main: the ports, and how it ended.
+ * The protocol between the main thread and an actor thread: the ports, the control calls, and the failure report.
  */
 
 import { isMainThread, type MessagePort, type Worker, workerData } from "node:worker_threads";
@@ -17,7 +17,7 @@ export interface ThreadData {
   readonly board: SharedArrayBuffer;
   /** The memory of its `TerminationLatch`. */
   readonly latch: SharedArrayBuffer;
-  /** The data plane, by the name of the other actor. */
+  /** The data channels, by the name of the other actor. */
   readonly edges: Readonly<Record<string, MessagePort>>;
   /** Main calls the actor here. */
   readonly control: MessagePort;
@@ -28,23 +28,23 @@ export interface ThreadData {
 /** Whether this code runs on the thread of an actor. */
 export function isActorThread(): boolean {
   const given: unknown = workerData;
-  return !isMainThread && typeof given === "object" && given !== null && "board" in given && "supervisor" in given;
+  return !isMainThread && typeof given === "object" && given !== null && "latch" in given && "supervisor" in given;
 }
 
-/** What main can ask of an actor's thread (over Comlink). */
+/** The main thread's calls to an actor thread (over Comlink). */
 export interface ThreadControl {
   stop(): Promise<void>;
-  /** Ends the thread without stopping its actor. Never answered. */
+  /** Ends the thread without stopping its actor. Never responds. */
   exit(): void;
   stall(milliseconds: number): void;
-  /** In force when it resolves. */
+  /** In effect when it resolves. */
   setCuts(cuts: LinkCuts): Promise<void>;
   setAddresses(advertised: AdvertisedAddresses): Promise<void>;
   setCredentials(port: TlsPort, credentials: Credentials): Promise<void>;
   expectPeers(places: readonly PeerPlace[]): Promise<void>;
 }
 
-/** What an actor's thread can ask of main (over Comlink). */
+/** An actor thread's calls to the main thread (over Comlink). */
 export interface SupervisorControl {
   started(): void;
   keep(realPath: string): Promise<void>;
@@ -53,7 +53,7 @@ export interface SupervisorControl {
   log(level: "debug" | "info" | "warn" | "error", message: string, fields: LogFields): void;
 }
 
-/** An error as data: what survives the way between threads. */
+/** An error as plain data, which can cross threads. */
 export interface Failure {
   readonly name: string;
   readonly message: string;
@@ -99,7 +99,7 @@ export function exposeOn<Api extends object>(port: MessagePort, api: Api): void 
   expose(api, port);
 }
 
-/** The api that the other end of the port exposes. Calls to an end that is gone never settle. */
+/** A proxy for the API that the other end of the port exposes. Calls never settle once that end is gone. */
 export function wrapPort<Api>(port: MessagePort): Remote<Api> {
   return wrap<Api>(port);
 }

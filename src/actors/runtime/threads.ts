@@ -1,7 +1,7 @@
 /**
  * @module
- * The outside of the actors' threads: starts the four of one node, stops them in order, and names the one
- * that ended when it should not have.
+ * The main thread's side of the actor threads: starts a node's four threads, stops them in order, and reports one that
+ * ends unexpectedly.
  */
 
 import { MessageChannel, type MessagePort, Worker } from "node:worker_threads";
@@ -35,7 +35,7 @@ import {
   wrapPort,
 } from "./thread.ts";
 
-/** What main does for its actors. */
+/** The main thread's handlers for calls from its actors. */
 export interface CrewHandlers {
   keep(realPath: string): Promise<void>;
   release(realPath: string): Promise<void>;
@@ -44,12 +44,12 @@ export interface CrewHandlers {
 }
 
 export interface CrewOptions {
-  /** The compiled entry of each actor, and what it is started with. */
+  /** Each actor's compiled entry file and configuration. */
   readonly actors: Readonly<Record<ActorName, { readonly entry: URL; readonly config: unknown }>>;
   readonly handlers: CrewHandlers;
 }
 
-/** An actor ended although nobody had stopped it. */
+/** An actor ended without being stopped. */
 export class ActorEndedError extends Error {
   readonly actor: ActorName;
   readonly failure: Failure;
@@ -66,27 +66,27 @@ interface Actor {
   readonly worker: Worker;
   readonly control: Remote<ThreadControl>;
   readonly exited: Promise<void>;
-  /** Resolves when the actor's start has; main's own ports close with it. */
+  /** Resolves when the actor has started. */
   readonly started: Promise<void>;
   readonly hasStarted: () => boolean;
   readonly ports: readonly MessagePort[];
 }
 
-/** For a thread that is still starting to end by itself. */
+/** How long a thread that is still starting gets to exit by itself. */
 const exitGraceMs = 1_000;
 
 /** The threads of one node. */
 export class Crew {
   readonly boardMemory: SharedArrayBuffer = createBoardMemory();
-  /** Resolves with the first actor that ended by itself; never when the crew is stopped in order. */
+  /** Resolves with the first actor that ends unexpectedly. Never resolves after an orderly stop. */
   readonly firstEnd: Promise<ActorEndedError>;
   readonly #actors = new Map<ActorName, Actor>();
   #stopping = false;
   #keepsProcess = true;
-  /** Calls to threads that are awaited. */
+  /** The number of calls to threads in flight. */
   #calls = 0;
   #onEnd: (end: ActorEndedError) => void = () => undefined;
-  /** Main's end of its edge to ingress. */
+  /** The main thread's end of its channel to ingress. */
   readonly #ingressPort: MessagePort;
 
   constructor(options: CrewOptions) {
@@ -100,19 +100,21 @@ export class Crew {
     try {
       for (const name of actorNames) this.#actors.set(name, this.#start(name, options, edges.get(name) ?? {}));
     } catch (cause) {
-      // A thread that could not even be made: the others must not be left running.
+      // A thread could not be created. Do not leave the others running.
       void this.terminate();
       throw cause;
     }
   }
 
-  /** The threads keep the process alive until this is called. From then on they do so only while they are asked or end. */
+  /**
+   * The threads keep the process alive until this is called. Afterwards they do so only during a call or a shutdown.
+   */
   letProcessEnd(): void {
     this.#keepsProcess = false;
     this.#refer();
   }
 
-  /** Hears ingress on the data plane, and answers it; called once. It does not keep the process alive. */
+  /** Opens the main thread's data channel to ingress. Call it once. The channel does not keep the process alive. */
   edgeToIngress<Received, Sent>(onMessages: (messages: readonly Received[]) => void): Edge<Received, Sent> {
     const edge = new Edge<Received, Sent>(this.#ingressPort, new Board(this.boardMemory), {
       own: "main",
@@ -129,7 +131,7 @@ export class Crew {
     await Promise.race([Promise.all([...this.#actors.values()].map((actor) => actor.started)), ended]);
   }
 
-  /** Stops in the order given, each before the next; one that ends instead counts as stopped. */
+  /** Stops the actors one by one, in the given order. An actor that exits instead counts as stopped. */
   async stop(order: readonly ActorName[], graceMs: number): Promise<void> {
     this.#beginToEnd();
     for (const name of order) {
@@ -142,7 +144,7 @@ export class Crew {
     await this.terminate();
   }
 
-  /** Ends all threads now, whatever they do. */
+  /** Terminates all threads immediately. */
   async terminate(): Promise<void> {
     this.#beginToEnd();
     const actors = [...this.#actors.values()];
@@ -157,12 +159,12 @@ export class Crew {
     void terminateThread(this.#actor(name).worker);
   }
 
-  /** Blocks one thread solid. */
+  /** Blocks one thread completely for the given time. */
   async stall(name: ActorName, milliseconds: number): Promise<void> {
     await this.#ask(name, (control) => control.stall(milliseconds));
   }
 
-  /** In force when it resolves. */
+  /** In effect when it resolves. */
   async setCuts(cuts: LinkCuts): Promise<void> {
     await this.#ask("raft", (control) => control.setCuts(cuts));
   }
@@ -173,7 +175,7 @@ export class Crew {
     }
   }
 
-  /** Replaced files: new connections are made with these. */
+  /** Sets the credentials for new connections, after their files were replaced. */
   async setCredentials(port: TlsPort, credentials: Credentials): Promise<void> {
     for (const name of port === "http" ? (["ingress"] as const) : (["raft", "ingress"] as const)) {
       await this.#ask(name, (control) => control.setCredentials(port, credentials));
@@ -184,7 +186,7 @@ export class Crew {
     await this.#ask("raft", (control) => control.expectPeers(places));
   }
 
-  /** Rejects when the thread ends before it answers. */
+  /** Rejects if the thread ends before it responds. */
   async #ask(name: ActorName, call: (control: Remote<ThreadControl>) => Promise<void>): Promise<void> {
     const { worker, control } = this.#actor(name);
     this.#calls += 1;
@@ -197,7 +199,7 @@ export class Crew {
     }
   }
 
-  /** The process waits until all threads have ended in order. */
+  /** Keeps the process alive until all threads have ended. */
   #beginToEnd(): void {
     this.#stopping = true;
     this.#keepsProcess = true;
@@ -262,7 +264,7 @@ export class Crew {
     });
     const remote = wrapPort<ThreadControl>(control.port1);
     const ports = [control.port1, supervisor.port1];
-    // The thread alone decides whether the process lives on.
+    // Only the worker decides whether the process stays alive.
     for (const port of ports) port.unref();
     return { worker, control: remote, exited, started, hasStarted: () => hasStarted, ports };
   }
@@ -282,7 +284,7 @@ async function terminateActor({ worker, control, exited, hasStarted }: Actor): P
   await terminateThread(worker);
 }
 
-/** A channel an edge; each end under the actor that holds it, by the name of the other. */
+/** Creates one MessageChannel per pair of actors. Returns each actor's ports, keyed by the actor at the other end. */
 function openEdges(): Map<ActorName, Record<string, MessagePort>> {
   const ends = new Map<ActorName, Record<string, MessagePort>>(actorNames.map((name) => [name, {}]));
   for (const [one, other] of actorEdges) {

@@ -1,10 +1,10 @@
 /**
  * @module
- * Detects a hung actor from the counters on the board.
+ * Detects a hung actor from the shared counters.
  *
- * An actor hangs in one of two ways: its thread is blocked, or it has work and completes none of it. An idle actor
- * does neither, because its event loop still runs a timer every second (`loop-delay.ts`). The watchdog counts its own
- * samples instead of reading a clock, so a pause of the whole process is not taken for a hang.
+ * An actor hangs in one of two ways: its thread is blocked, or it has work and completes none of it. An idle actor does
+ * neither, because its event loop still runs a timer every second (`loop-delay.ts`). The watchdog counts its own
+ * samples instead of reading a clock, so a pause of the whole process is not mistaken for a hang.
  */
 
 import type { Board } from "./shared-counters.ts";
@@ -84,7 +84,7 @@ function workDone(board: Board, actor: WatchedActor): number | null {
     }
     case "store": {
       const appliedIndex = board.get("appliedIndex");
-      // Nothing is applied while a snapshot is installed, and that takes as long as the snapshot is large.
+      // Nothing is applied while a snapshot is installed, and that time grows with the snapshot's size.
       const hasWork = board.get("emittedIndex") > appliedIndex && board.get("installingSnapshot") === 0;
       return hasWork ? appliedIndex + board.get("applySteps") : null;
     }

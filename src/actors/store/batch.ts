@@ -1,9 +1,9 @@
 /**
  * @module
- * The store's batches: what is committed is executed in order, one batch at a time, and told once it is readable
- * (Figure 2, lastApplied). A large command is executed over many turns, and is still one batch.
+ * Applies committed entries in order, one batch at a time, and publishes each batch once it is readable (Figure 2,
+ * lastApplied). A large command takes many steps, but is still one batch.
  *
- * A small batch that clients of this node wait for is readable from the redo file, so it is told before LevelDB has it.
+ * A small batch that local clients wait for is readable from the redo file, so it is published before LevelDB has it.
  */
 
 import { crc32 } from "node:zlib";
@@ -23,7 +23,7 @@ import { onLeasesChanged } from "./expiry.ts";
 import type { ReadPiece } from "./input.ts";
 import { changedSettings, isInstalling, type Making, type StoreState } from "./state.ts";
 
-/** Changes of keys after which a batch takes no more commands: entries alone do not bound a turn when each changes thousands. */
+/** A batch takes no more commands after this many key changes. An entry limit alone would not bound a step. */
 export const batchChangesMax = 4096;
 
 export function beginBatch(state: StoreState): void {
@@ -67,11 +67,11 @@ function beginWrite(state: StoreState, batch: AppliedBatch, trim: Trim | null): 
     const { historyFrom, deletedBytes } = trim;
     state.outbox.tasks.push({ kind: "reclaim", historyFrom, deletedBytes });
   }
-  // One that was planned while the batch was made goes with the next.
+  // A trim that was planned while this batch was executing goes with the next one.
   if (state.trim === trim) state.trim = null;
   state.writing = batch;
   state.outbox.write = batch;
-  // Rows of deleted keys may go only once the board has shown the compaction, which this very turn may do.
+  // Rows of deleted keys may be removed only once the compaction is published, which may happen in this same step.
   state.isPending = batch.results.length > 0 && trim === null && fitsRedo(batch.rows, state.options.redoBytesMax);
   if (!state.isPending) return;
   state.outbox.pending = { number: batch.meta.batch, afterIndex: state.meta.appliedIndex, rows: batch.rows };
@@ -79,8 +79,8 @@ function beginWrite(state: StoreState, batch: AppliedBatch, trim: Trim | null): 
 }
 
 /**
- * What the commands behind it will want, too. The keys of leases that end together are read together, and so are those of
- * leases that tokens use.
+ * The missing rows, plus those that later commands of the batch will need. So the keys of leases that expire together
+ * are read together, as are those of leases that tokens use.
  */
 function wantedRows(
   { readAhead, generation }: StoreState,
@@ -99,7 +99,7 @@ function scansOfEntry(entry: MachineEntry, reader: RowReader): readonly Scan[] {
   return [...scansOf(command.operation), ...scansOfJudgement(command, reader, { crc32, codec: { decode } })];
 }
 
-/** The batch that is made has rested. */
+/** Resumes the executing batch after it has yielded. */
 export function onRested(state: StoreState): void {
   if (state.making !== null) state.making.isWaiting = false;
 }
@@ -111,7 +111,7 @@ export function onRowsRead(state: StoreState, pieces: readonly ReadPiece[]): voi
 
 export function onWritten(state: StoreState): void {
   const { writing, isPending } = state;
-  assert(writing !== null, "a write is under way when one is done");
+  assert(writing !== null, "a write is in flight when one is done");
   if (isPending) state.outbox.pendingWritten = true;
   else tellApplied(state, writing);
   state.writing = null;
@@ -120,7 +120,7 @@ export function onWritten(state: StoreState): void {
   onLeasesChanged(state, writing.earliestDue);
 }
 
-/** Of the batch that follows `state.meta`. One turn may tell two: a written one, and a pending one behind it. */
+/** Publishes the batch that follows `state.meta`. One step may publish two: a written one, then a pending one. */
 function tellApplied(state: StoreState, batch: AppliedBatch): void {
   const { outbox } = state;
   const { meta } = batch;

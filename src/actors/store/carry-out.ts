@@ -1,7 +1,7 @@
 /**
  * @module
- * What a turn of the store has decided, carried out in the order that others rely on: the board before the messages that
- * speak of it.
+ * Executes the effects of a store step in the order that other threads rely on: the shared counters before the messages
+ * that refer to them.
  */
 
 import type { AppliedBatch } from "../../kv/machine/machine.ts";
@@ -14,12 +14,12 @@ import type { StoreToIngress } from "../protocol/store-ingress.ts";
 import type { Board } from "../runtime/shared-counters.ts";
 import type { StoreEffects, StoreTask } from "./input.ts";
 
-/** What the store's owner lends it. Nothing here waits; writes and tasks are answered by inputs of later turns. */
+/** The services of the store's owner. Writes and tasks are asynchronous, and complete through inputs of later steps. */
 export interface StoreHands {
   readonly board: Board;
   /** Monotonic, the same for all threads of the process. */
   readonly nowMs: () => number;
-  /** Done when it returns. */
+  /** Synchronous. */
   readonly saveRedo: (batch: RedoBatch<RowChanges>) => void;
   readonly write: (batch: AppliedBatch) => void;
   readonly toRaft: (messages: readonly StoreToRaft[]) => void;
@@ -40,7 +40,8 @@ export function carryOut(effects: StoreEffects, hands: StoreHands): void {
   if (effects.working) board.add("applySteps", 1);
   hands.toRaft(effects.toRaft);
   hands.toIngress(effects.toIngress);
-  // Read after `appliedIndex` was shown, and ingress looks there after it has shown that it waits: one of the two sees.
+  // The store writes `appliedIndex`, then reads `stateAwaited`. Ingress does the reverse. So one always notices the
+  // other.
   if (effects.progress !== null && board.get("stateAwaited") === 1) hands.toIngress([effects.progress]);
   if (effects.write !== null) hands.write(effects.write);
   for (const task of effects.tasks) hands.begin(task);
@@ -52,8 +53,8 @@ function showWriteSessions(board: Board, { queueFrom, queueEnd, bytes }: WriteSe
 }
 
 /**
- * Once the batch is readable. Readers take `compactedRevision` for a revision that they can see; and rows of deleted
- * keys go only with later batches, up to what it says by then (`RowStateView`).
+ * Called once the batch is readable. Readers treat `compactedRevision` as a revision that they can see. Rows of deleted
+ * keys are removed only by later batches, up to the value published by then (`RowStateView`).
  */
 function showApplied(board: Board, meta: StateMeta, nowMs: number): void {
   board.set("revisionApplied", meta.revision);

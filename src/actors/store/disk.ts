@@ -1,6 +1,6 @@
 /**
  * @module
- * The store's disk: does what the turn asks for, on the generation that is valid now.
+ * The store's disk I/O: runs a step's tasks on the current generation.
  */
 
 import { crc32 } from "node:zlib";
@@ -38,22 +38,22 @@ export interface StoreDiskParts {
   readonly incoming: IncomingSnapshot;
   readonly jobs: SnapshotJobs;
   isSpaceShort(): boolean;
-  /** May something large be stored? Takes its time to say no, so that whoever is refused does not ask at once again. */
+  /** Whether something large may be stored. A "no" is delayed, so that a rejected sender does not retry immediately. */
   hasRoom(): Promise<boolean>;
-  /** Told of a disk that fails in what nobody waits for. */
+  /** Reports a disk failure in background work. */
   readonly fail: (cause: unknown) => void;
   readonly log: Supervisor["log"];
 }
 
-/** Dropped rows that are merged away while space is short. */
+/** While space is short, this many bytes of dropped rows are worth a LevelDB compaction. */
 const shortBytesMin = 1024 * 1024;
-/** A piece of history to drop at a time: bounds what one batch deletes. */
+/** The amount of history dropped at a time, which bounds what one batch deletes. */
 const trimRowsMax = 256;
 const trimBytesMax = 4 * 1024 * 1024;
-/** What a command that needs ranges is given at once, of each. */
+/** The most bytes read at once from each range that a command needs. */
 const scanBytesMax = 16 * 1024 * 1024;
 
-/** A generation that is open, and what is kept beside it as long. */
+/** An open generation, with its row cache and redo file. */
 interface Live extends OpenedGeneration {
   readonly rows: KnownRows;
   readonly redo: RedoFile;
@@ -63,17 +63,19 @@ export class StoreDisk {
   readonly #parts: StoreDiskParts;
   readonly #outgoing: OutgoingSnapshots;
   #opened: Live;
-  /** Built and valid on disk, not entered by ingress yet: batches still go nowhere else. */
+  /**
+   * A generation that is built and valid on disk, but that ingress has not switched to yet. Batches are written to it.
+   */
   #next: Live | null = null;
-  /** What still reads the open generation. */
+  /** Reads in flight on the open generation. */
   readonly #reading = new Set<Promise<unknown>>();
   #storing: Promise<unknown> = Promise.resolve();
   /** The removal of older generations, once ingress has left them. */
   #retiring: Promise<void> = Promise.resolve();
-  /** Of the open generation. */
+  /** Reclaims space in the open generation. */
   #reclaim: Reclaim;
   #isStopped = false;
-  /** What is dropped while space is short is worth merging sooner. */
+  /** While space is short, dropped rows are compacted sooner. */
   readonly #spaceBounds: SpaceBounds;
 
   constructor(parts: StoreDiskParts, opened: OpenedGeneration) {
@@ -93,7 +95,7 @@ export class StoreDisk {
     return generationOf(this.#opened);
   }
 
-  /** Of the open generation, so far. */
+  /** The bytes written to the open generation so far. */
   get writtenBytes(): number {
     return this.#opened.storage.writtenBytes;
   }
@@ -113,7 +115,7 @@ export class StoreDisk {
     return (this.#next ?? this.#opened).rows.write(rows);
   }
 
-  /** Gives the input that answers the task; null when it has none. */
+  /** Runs a task, and returns the input with its result; null if it has none. */
   async run(task: StoreTask): Promise<StoreInput | null> {
     switch (task.kind) {
       case "readHistory":
@@ -145,7 +147,7 @@ export class StoreDisk {
     }
   }
 
-  /** Finishes what runs; a snapshot that is being made or received is given up. No write may be under way. */
+  /** Waits for running tasks, and abandons a snapshot that is being created or received. No write may be in flight. */
   async close(): Promise<void> {
     this.#isStopped = true;
     await Promise.allSettled([...this.#reading, this.#storing, this.#retiring]);
@@ -165,7 +167,7 @@ export class StoreDisk {
 
   async #readHistory(fromRevision: number): Promise<StoreInput> {
     const { to } = rangeOf(rowPrefixes.history);
-    // From the oldest chunk that can stand: rows deleted before it are not stepped over one by one.
+    // Starts at the oldest chunk that can exist, so that LevelDB need not skip the deleted rows before it one by one.
     const from = historyKey({ revision: fromRevision, ordinal: 0 });
     const chunks = await this.#opened.storage.read({ from, to, rowsMax: trimRowsMax, bytesMax: trimBytesMax });
     return { kind: "historyRead", chunks };
@@ -206,7 +208,7 @@ export class StoreDisk {
     let path: string | null = null;
     try {
       const row = rows.get(metaKey);
-      if (row === undefined) throw new StorageError("the state does not say where it stands");
+      if (row === undefined) throw new StorageError("the state has no metadata row");
       const meta = decodeMeta(row, crc32);
       const metadata: SnapshotMetadata = {
         lastIncludedIndex: meta.appliedIndex,
@@ -222,7 +224,7 @@ export class StoreDisk {
       return { kind: "snapshotMade", snapshot: metadata, bytes };
     } catch (error) {
       if (error instanceof SnapshotStoppedError) return noSnapshot;
-      // The state and the log that it would have stood for are whole: it is made again when there is room.
+      // The state and the log are intact, so the snapshot is retried when there is free space.
       if (path === null || !isDiskFull(error)) throw error;
       await removeDurably(path);
       this.#parts.log("warn", `no snapshot was made: ${messageOf(error)}`);
@@ -243,14 +245,14 @@ export class StoreDisk {
     };
   }
 
-  /** Refused where there is no room: then the leader sends it again. */
+  /** Rejects the chunk if there is no free space; the leader then sends it again. */
   #storeChunk(message: StoreSnapshotChunk): Promise<StoreInput> {
     const stored = this.#storing.then(async () => {
       if (await this.#parts.hasRoom()) return await this.#parts.incoming.store(message);
       await this.#parts.incoming.close();
       return { offset: 0, accepted: false };
     });
-    // The next chunk waits for this one; whether it failed is told to whoever asked for it.
+    // The next chunk waits for this one. A failure is reported only to this chunk's caller.
     this.#storing = stored.catch(() => undefined);
     const { from, last } = message;
     const { lastIncludedIndex } = message.snapshot;
@@ -260,7 +262,7 @@ export class StoreDisk {
     }));
   }
 
-  /** In turn with the chunks: it must not remove what comes in under the same name meanwhile. */
+  /** Serialized with incoming chunks, so that it does not remove a snapshot that arrives under the same name. */
   #keepSnapshot(snapshot: SnapshotMetadata | null): Promise<void> {
     const id = snapshot === null ? null : idOf(snapshot);
     const { snapshots, owner, log } = this.#parts;
@@ -273,7 +275,7 @@ export class StoreDisk {
     return kept;
   }
 
-  /** Asked for only once the log starts after the snapshot, durably. */
+  /** Requested only once the log durably starts after the snapshot. */
   async #build(snapshot: SnapshotMetadata): Promise<StoreInput> {
     const id = idOf(snapshot);
     const path = await this.#parts.snapshots.takeOn(id);
@@ -281,7 +283,7 @@ export class StoreDisk {
     const { header, reason } = await this.#parts.jobs.inspectSnapshot(path).catch((cause: unknown) => {
       throw new StorageError(`cannot read the snapshot ${path}`, { cause });
     });
-    // The log begins after it: what it held is nowhere else on this node.
+    // The log starts after the snapshot, so this node has no other copy of its data.
     if (header === null || !isSameSnapshot(header.metadata, snapshot))
       throw new LostDataError(
         `the snapshot ${path} is needed and cannot be used: ${reason ?? "it is another cluster's"}`,
@@ -317,7 +319,10 @@ export class StoreDisk {
   }
 }
 
-/** A large command holds a hundred thousand of them: with buffers of their own they would cost the collector more than all the work. */
+/**
+ * Copies a row into pooled memory. A large command holds 100 000 rows, and separate buffers would cost more in garbage
+ * collection than all the work.
+ */
 function packed({ key, value }: Row): Row {
   const [keyCopy, valueCopy] = [allocate(key.length), allocate(value.length)];
   keyCopy.set(key);
@@ -325,7 +330,7 @@ function packed({ key, value }: Row): Row {
   return { key: keyCopy, value: valueCopy };
 }
 
-/** Those that one ascending walk can read. The others are asked for again when their commands come. */
+/** The scans that one ascending pass can read. The others are requested again when their commands run. */
 function apartInOrder(wanted: readonly WantedRows[]): readonly WantedRows[] {
   const ascending = wanted
     .filter(({ scan }) => scan.order === "asc")

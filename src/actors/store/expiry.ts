@@ -1,10 +1,10 @@
 /**
  * @module
- * What the leader's store does about leases: it proposes to end those whose time is up. Whether it is, the command
- * decides anew when it is applied; here nothing depends on being right, only on looking in time.
+ * Lease expiry: the leader's store proposes to expire the leases that are due. The command checks that again when it is
+ * applied, so this code affects only timeliness, not correctness.
  *
- * Leases lie in the order in which they would be due had the term not changed. A pass reads them from the first up
- * to the present time, a piece for each word of the time, and then knows when the next one can be due.
+ * Leases are stored in the order of their due time, ignoring extensions by a new term. A scan starts on a time update,
+ * reads them in pieces up to the current time, and then knows when the next one can be due.
  */
 
 import { crc32 } from "node:zlib";
@@ -17,9 +17,9 @@ import { operationLevels } from "../../storage/format/level.ts";
 import type { Leading, StoreProposalTaken, Time } from "../protocol/raft-store.ts";
 import { type Expiry, isInstalling, propose, type StoreState } from "./state.ts";
 
-/** So many proposals may wait to be applied: the next one is made while the store works on the one before. */
+/** The limit of unapplied proposals: the next one is prepared while the store applies the previous one. */
 const proposalsMax = 2;
-/** A proposal that came to nothing is made again so much later. */
+/** The delay before a proposal without effect is repeated. */
 const retryMs = 1000;
 
 export function onLeading(state: StoreState, { leading, term }: Leading): void {
@@ -38,7 +38,7 @@ export function onTime({ expiry }: StoreState, { term, time }: Time): void {
   expiry.isTold = true;
 }
 
-/** What was refused is looked for anew, with the next word of the time. */
+/** After a rejection, the scan restarts with the next time update. */
 export function onProposalTaken({ expiry }: StoreState, { term, lastIndex }: StoreProposalTaken): void {
   if (expiry.term !== term) return;
   expiry.isProposing = false;
@@ -50,16 +50,16 @@ export function onProposalTaken({ expiry }: StoreState, { term, lastIndex }: Sto
   lookAnew(expiry);
 }
 
-/** A batch has granted or renewed leases; the first of them would be due then. */
+/** A batch has granted or renewed leases, the first of which is due at `earliestDue`. */
 export function onLeasesChanged({ expiry }: StoreState, earliestDue: number): void {
   expiry.nextLook = Math.min(expiry.nextLook, earliestDue);
   expiry.earliest = Math.min(expiry.earliest, earliestDue);
 }
 
-/** A pass begins with a word of the time, once all that was proposed is applied: so no lease is proposed twice. */
+/** A scan starts on a time update, once all earlier proposals are applied, so that no lease is proposed twice. */
 export function beginExpiry(state: StoreState): void {
   const { expiry, meta, options } = state;
-  // Before an entry of its term is applied here, this leader does not know when the term began.
+  // Until an entry of its term is applied, this leader does not know when the term started.
   if (expiry.term === null || expiry.term !== meta.appliedTerm) return;
   if (expiry.readingTo !== null || meta.leases === 0 || isInstalling(state)) return;
   if (expiry.isProposing) return;
@@ -71,7 +71,9 @@ export function beginExpiry(state: StoreState): void {
   state.outbox.tasks.push({ kind: "readDue", from: expiry.from, rowsMax: options.dueRowsMax, time: expiry.now });
 }
 
-/** `rows` are the next of those in order of time; fewer than were asked for are the last. `leases` are their leases' rows. */
+/**
+ * `rows` are the next rows in order of due time; fewer than requested means the end. `leases` are their leases' rows.
+ */
 export function onDueRead(state: StoreState, rows: readonly Row[], leases: readonly Row[]): void {
   const { expiry } = state;
   const time = expiry.readingTo ?? 0;
@@ -92,7 +94,7 @@ interface Look {
   readonly ending: Ending;
 }
 
-/** Up to the present time, or as far as one proposal reaches. */
+/** Scans up to the current time, or until the proposal is full. */
 function lookThrough({ expiry, meta, options }: StoreState, { rows, leaseRows, time, ending }: Look): void {
   for (const { key } of rows) {
     const due = dueOfKey(key);
@@ -116,13 +118,15 @@ function lookThrough({ expiry, meta, options }: StoreState, { rows, leaseRows, t
   expiry.from = successorOf(last.key);
 }
 
-/** The leases that one proposal ends: as many as one command may. Other writers wait for no more than two of them. */
+/**
+ * The leases that one proposal expires, within one command's limits. Other writes wait for at most two such proposals.
+ */
 class Ending {
   readonly leases: DueLease[] = [];
   #keys = 0;
   #bytes = 0;
 
-  /** False when it has no room for another. */
+  /** Returns false if the proposal is full. */
   add(leaseId: number, { renewal, keys, bytes }: LeaseRecord): boolean {
     const { expiredKeysMax, expiredBytesMax } = machineLimits;
     const isFull = this.#keys + keys > expiredKeysMax || this.#bytes + bytes > expiredBytesMax;
@@ -133,7 +137,7 @@ class Ending {
     return true;
   }
 
-  /** In what all members can read. */
+  /** The operations, in a format that all members can read. */
   operations(level: number): readonly Operation[] {
     if (level >= operationLevels.leasesExpire) return [{ kind: "leasesExpire", leases: this.leases }];
     return this.leases.map((due) => ({ kind: "leaseExpire", ...due }));

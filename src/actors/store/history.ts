@@ -1,7 +1,7 @@
 /**
  * @module
- * Keeps the history within its bounds. The leader's store proposes the revision below which it is compacted. Every store
- * then drops what can no longer be read, a few chunks with each batch.
+ * Keeps the history within its limits. The leader's store proposes the revision below which it is compacted. Every
+ * store then drops what can no longer be read, a few chunks with each batch.
  */
 
 import { crc32 } from "node:zlib";
@@ -11,7 +11,7 @@ import type { StateMeta } from "../../kv/rows/meta.ts";
 import type { Row } from "../../kv/rows/row.ts";
 import { isInstalling, propose, type StoreState } from "./state.ts";
 
-/** A compaction that came to nothing is proposed again so much later, in cluster time. */
+/** The delay, in cluster time, before a compaction without effect is proposed again. */
 const retryMs = 1000;
 
 export function beginTrim(state: StoreState): void {
@@ -19,7 +19,7 @@ export function beginTrim(state: StoreState): void {
   if (state.readingHistory || state.trim !== null || state.writing !== null || isInstalling(state)) return;
   if (state.making !== null) return;
   if (meta.historyBytes === 0) return;
-  // Equal: a large deletion is one revision in many chunks, of which some may be left.
+  // Includes equality: a large deletion is one revision in many chunks, some of which may remain.
   const mayDrop = meta.compactedRevision > 0 && meta.compactedRevision >= meta.historyFrom;
   const mayTrim = mayDrop && (oldest === null || oldest.lastRevision <= meta.compactedRevision);
   if (!mayTrim && !mayCompact(state)) return;
@@ -27,7 +27,7 @@ export function beginTrim(state: StoreState): void {
   state.outbox.tasks.push({ kind: "readHistory", fromRevision: meta.historyFrom });
 }
 
-/** Whether this store has to look what of the history is beyond its bounds. */
+/** Whether this store must check the history against its limits. */
 function mayCompact(state: StoreState): boolean {
   const { expiry, oldest, compaction, options } = state;
   if (expiry.term === null) return false;
@@ -50,7 +50,7 @@ export function onHistoryRead(state: StoreState, chunks: readonly Row[]): void {
   propose(state, [{ kind: "compact", revision }], false);
 }
 
-/** The leader knows the time also when nothing is written. */
+/** The state's metadata with the current time, which the leader knows even when nothing is written. */
 function metaNow({ meta, expiry }: StoreState): StateMeta {
   return expiry.now > meta.time ? { ...meta, time: expiry.now } : meta;
 }

@@ -1,6 +1,6 @@
 /**
  * @module
- * All that can happen to the store, and all that it wants done.
+ * The store actor's inputs, tasks and effects.
  */
 
 import type { AppliedBatch } from "../../kv/machine/machine.ts";
@@ -20,7 +20,7 @@ import type {
 } from "../protocol/raft-store.ts";
 import type { BatchApplied, IngressToStore, StoreToIngress } from "../protocol/store-ingress.ts";
 
-/** A generation of the state as the actor works on it. */
+/** A generation of the state, as the actor uses it. */
 export interface Generation {
   readonly generation: number;
   readonly path: string;
@@ -29,76 +29,84 @@ export interface Generation {
   readonly configuration: Configuration;
 }
 
-/** Rows of one scan that was asked for. */
+/** The rows that one requested scan returned. */
 export interface ReadPiece {
   readonly wanted: WantedRows;
   readonly rows: readonly Row[];
-  /** Whether the scan has no more. */
+  /** Whether the scan has no more rows. */
   readonly complete: boolean;
 }
 
 export type StoreInput =
   | { readonly kind: "raft"; readonly message: RaftToStore }
   | { readonly kind: "ingress"; readonly message: IngressToStore }
-  /** The write under way is done, and readable by all threads. */
+  /** The write in flight is done, and readable by all threads. */
   | { readonly kind: "written" }
-  /** Answers `readHistory`. */
+  /** The result of `readHistory`. */
   | { readonly kind: "historyRead"; readonly chunks: readonly Row[] }
-  /** Answers `readRows`. */
+  /** The result of `readRows`. */
   | { readonly kind: "rowsRead"; readonly pieces: readonly ReadPiece[] }
-  /** Answers `rest`. */
+  /** The result of `rest`. */
   | { readonly kind: "rested" }
-  /** Answers `readDue`. */
+  /** The result of `readDue`. */
   | { readonly kind: "dueRead"; readonly rows: readonly Row[]; readonly leases: readonly Row[] }
   | { readonly kind: "snapshotMade"; readonly snapshot: SnapshotMetadata | null; readonly bytes: number }
   | { readonly kind: "chunkRead"; readonly chunk: SnapshotChunk }
   | { readonly kind: "chunkStored"; readonly verdict: SnapshotChunkStored }
-  /** The generation that `build` asked for is the valid one on disk, and open. */
+  /** The result of `build`: the new generation is open, and is the valid one on disk. */
   | { readonly kind: "built"; readonly generation: Generation };
 
-/** Work for the disk; each is answered by an input, and none is asked for again before that. */
+/** Work for the disk. Unless noted, each task completes with an input, and is not requested again before that. */
 export type StoreTask =
   | { readonly kind: "readHistory"; readonly fromRevision: number }
-  /** The batch that is being made goes on in a later turn, after whatever else waits. */
+  /** Yields: the executing batch continues in a later step, after other waiting inputs. */
   | { readonly kind: "rest" }
   /** Rows that the next batch needs; nothing is written before they are read. */
   | { readonly kind: "readRows"; readonly wanted: readonly WantedRows[] }
-  /** The next in order of time, from this row on (null: the first), and the leases of those up to `time`. */
+  /**
+   * Reads the next rows in order of due time, starting at `from` (null: the first), and the leases that are due by
+   * `time`.
+   */
   | {
       readonly kind: "readDue";
       readonly from: Uint8Array | null;
       readonly rowsMax: number;
       readonly time: ClusterTime;
     }
-  /** The history up to there is dropped, and with it what is left of deleted keys: their space is to come back when the disk has time. Not answered. */
+  /**
+   * Reclaims, when the disk is idle, the space of the history below `historyFrom` and of deleted keys. Has no result.
+   */
   | { readonly kind: "reclaim"; readonly historyFrom: number; readonly deletedBytes: number }
   | { readonly kind: "makeSnapshot" }
   | { readonly kind: "readChunk"; readonly message: ReadSnapshotChunk }
   | { readonly kind: "storeChunk"; readonly message: StoreSnapshotChunk }
   | { readonly kind: "build"; readonly snapshot: SnapshotMetadata }
-  /** Not answered. */
+  /** Has no result. */
   | { readonly kind: "keepSnapshot"; readonly snapshot: SnapshotMetadata | null }
-  /** Ingress has left it: close and remove every generation but `kept`. Not answered. */
+  /** Closes and removes every generation but `kept`, once ingress has switched to it. Has no result. */
   | { readonly kind: "retire"; readonly kept: number };
 
 export interface StoreEffects {
-  /** LevelDB has the batch that was pending: to be shown on the board first. */
+  /** LevelDB has written the pending batch. Published first. */
   readonly pendingWritten: boolean;
-  /** The rows of `write`, if they count as applied already: to be saved, and shown as pending, before `applied`. */
+  /** The rows of `write`, if they already count as applied. Saved, and published as pending, before `applied`. */
   readonly pending: RedoBatch<RowChanges> | null;
-  /** Readable: to be shown on the board before any message leaves. */
+  /** The newly readable state. Published in the shared counters before any message is sent. */
   readonly applied: StateMeta | null;
-  /** To be shown with `applied`; null when they are as before. */
+  /** Published with `applied`; null if unchanged. */
   readonly writeSessions: Readonly<WriteSessionCounters> | null;
-  /** The last entry that may have changed settings: to be shown before `applied`; null when it is as before. */
+  /** The last entry that may have changed cluster metadata. Published before `applied`; null if unchanged. */
   readonly settingsIndex: LogIndex | null;
   readonly toRaft: readonly StoreToRaft[];
   readonly toIngress: readonly StoreToIngress[];
-  /** To be sent only if the board, once it shows `applied`, says that ingress waits for the state. */
+  /** Sent only if, after `applied` is published, the shared counters show that ingress waits for the state. */
   readonly progress: BatchApplied | null;
-  /** One atomic batch, answered by `written`; never two at a time. */
+  /** One atomic batch, which completes with `written`. Never two at a time. */
   readonly write: AppliedBatch | null;
-  /** A large batch was worked on and is not done yet: shown on the board, so that a busy store is not taken for a hung one. */
+  /**
+   * Whether a large batch made progress but is unfinished. Published, so that a busy store is not mistaken for a hung
+   * one.
+   */
   readonly working: boolean;
   readonly tasks: readonly StoreTask[];
   /** Lines for the node's log. */

@@ -1,7 +1,7 @@
 /**
  * @module
- * Installing a snapshot: the next generation is built and entered by ingress before anyone learns that more is
- * applied (docs/architecture/snapshots.md).
+ * Installs a snapshot: the next generation is built, and ingress switches to it, before the new applied index is
+ * published (docs/architecture/snapshots.md).
  */
 
 import { crc32 } from "node:zlib";
@@ -15,8 +15,8 @@ export function beginBuild(state: StoreState): void {
   const { installation } = state;
   const isBusy = state.writing !== null || state.readingHistory || state.making?.isWaiting === true;
   if (installation?.kind !== "asked" || isBusy) return;
-  // What waits is in the snapshot too: raft has handed over nothing above it. Its results are lost with it, as
-  // `overtakenTerm` tells ingress.
+  // The snapshot covers the waiting entries, since raft has sent none above it. Their results are lost, which
+  // `overtakenTerm` signals to ingress.
   assert(
     state.receivedIndex <= installation.snapshot.lastIncludedIndex,
     "a snapshot is not older than what is committed",
@@ -32,11 +32,11 @@ export function beginBuild(state: StoreState): void {
 
 export function onBuilt(state: StoreState, generation: Generation): void {
   const { installation } = state;
-  assert(installation?.kind === "building", "a generation is built when one was asked for");
+  assert(installation?.kind === "building", "a generation is built only on request");
   const { snapshot } = installation;
   assert(
     generation.meta.appliedIndex === snapshot.lastIncludedIndex,
-    "the generation stands where the snapshot that it was made from does",
+    "the generation has the applied index of its snapshot",
   );
   state.installation = { kind: "entering", snapshot, generation };
   state.outbox.toIngress.push({
@@ -47,7 +47,7 @@ export function onBuilt(state: StoreState, generation: Generation): void {
   });
 }
 
-/** Only now does anyone learn that more is applied, so whoever waits for it reads the new generation. */
+/** Publishes the new applied index only now, so that a request which waits for it reads the new generation. */
 export function onGenerationEntered(state: StoreState, entered: number): void {
   const { installation } = state;
   if (installation?.kind !== "entering" || installation.generation.generation !== entered) return;

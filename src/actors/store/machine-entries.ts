@@ -1,6 +1,6 @@
 /**
  * @module
- * From packed entries, as they travel, to what the state machine takes.
+ * Decodes packed log entries into the state machine's input.
  */
 
 import { encode } from "../../base/cbor/codec.ts";
@@ -12,9 +12,9 @@ import { decodePacked, type EntryType, entryTypes } from "../../storage/format/e
 import type { Apply } from "../protocol/raft-store.ts";
 
 /**
- * A command that exceeds a limit becomes a no-op, on every node alike, and `warn` is called. Throws `CommandFormatError`
- * for a command that this version does not understand: the node must stop. `levelBefore` is the cluster's level before the
- * first entry.
+ * A command that exceeds a limit becomes a no-op, on every node alike, and `warn` is called. Throws
+ * `CommandFormatError` for a command that this release does not understand: the node must stop. `clusterVersionBefore`
+ * is the cluster version before the first entry.
  */
 export function machineEntries(
   { firstIndex, entries, configurations }: Apply,
@@ -38,7 +38,7 @@ export function machineEntries(
         return { kind: "noop", term, time };
       case entryTypes.configuration: {
         const configuration = configurations[configured++];
-        assert(configuration !== undefined, "raft gives the configuration after each configuration entry");
+        assert(configuration !== undefined, "raft sends the configuration after each configuration entry");
         level = levelOf(configuration);
         return { kind: "configuration", term, time, configuration: encode(configuration) };
       }

@@ -1,17 +1,17 @@
 /**
  * @module
- * When the store's disk brings back the space of dropped rows: some time after rows were dropped, a piece at a time, with
- * pauses that leave the disk to others.
+ * Schedules the reclaiming of dropped rows' disk space: after a delay, in small steps, with pauses that leave the disk
+ * to other work.
  */
 
 import type { DroppedSpace } from "../../storage/state/dropped-space.ts";
 import { monotonicMs } from "../runtime/clock.ts";
 
-/** Milliseconds from a drop to the first look, and between looks while it is not the time. */
+/** The delay from a drop to the first check, and between checks while reclaiming is not yet worthwhile. */
 const lookMs = 10_000;
-/** The latter doubles up to this. */
+/** The interval between checks doubles up to this. */
 const lookMsMax = 160_000;
-/** A pause after a step is so many times as long as the step. */
+/** The pause after a step, as a multiple of the step's duration. */
 const pauseShare = 4;
 
 export class Reclaim {
@@ -20,14 +20,14 @@ export class Reclaim {
   readonly #fail: (cause: unknown) => void;
   #timer: NodeJS.Timeout | null = null;
   #waitMs: number;
-  /** The look under way, or the last one; it never rejects. */
+  /** The current or last check; it never rejects. */
   #look: Promise<void> = Promise.resolve();
   #isLooking = false;
-  /** Rows were dropped since the look under way began. */
+  /** Whether rows were dropped since the current check started. */
   #isStale = false;
   #isClosed = false;
 
-  /** Looks a first time also when nothing is dropped: an earlier process may have left something. */
+  /** Schedules a first check even without a drop: an earlier process may have left space to reclaim. */
   constructor(space: DroppedSpace, fail: (cause: unknown) => void, firstLookMs: number = lookMs) {
     this.#space = space;
     this.#fail = fail;
@@ -42,14 +42,14 @@ export class Reclaim {
     else this.#schedule(this.#lookMs);
   }
 
-  /** Resolves once nothing is merged any more, and nothing will be. */
+  /** Resolves once no compaction is running, and none will start. */
   async close(): Promise<void> {
     this.#isClosed = true;
     if (this.#timer !== null) clearTimeout(this.#timer);
     await this.#look;
   }
 
-  /** Unless a look is due already. */
+  /** Does nothing if a check is already scheduled. */
   #schedule(waitMs: number): void {
     if (this.#timer !== null || this.#isClosed) return;
     this.#timer = setTimeout(() => {

@@ -1,6 +1,6 @@
 /**
  * @module
- * Watches how much room the disks of the data directory have: once a second, and after each few megabytes written.
+ * Monitors the free space on the data directory's disks: once a second, and after every few megabytes written.
  */
 
 import type { Room } from "../../raft/types.ts";
@@ -17,7 +17,7 @@ import type { Supervisor } from "../runtime/context.ts";
 import type { Board } from "../runtime/shared-counters.ts";
 
 const lookMs = 1_000;
-/** So many bytes written since the last look: a small disk may be full before the next second. */
+/** Writing this many bytes triggers a check, because a small disk may fill up within a second. */
 const writtenBytesMax = 2 * 1024 * 1024;
 
 export interface SpaceWatchContext {
@@ -28,7 +28,7 @@ export interface SpaceWatchContext {
 
 export interface SpaceWatchParts {
   sizeOf(): Promise<StateSize>;
-  /** Called at each change; `ample` is what holds before the first. */
+  /** Called on each change. The initial value is `ample`. */
   onRoom(room: Room): void;
 }
 
@@ -40,13 +40,13 @@ export class SpaceWatch {
   #timer: NodeJS.Timeout | undefined;
   #room: Room = "ample";
   #size: StateSize | null = null;
-  /** When a look was last asked for because of them. */
+  /** The total of written bytes when they last triggered a check. */
   #writtenBytes = 0;
   #looking: Promise<void> | null = null;
-  /** Resolve with the next second's look. */
+  /** Callbacks that run after the next periodic check. */
   #waiting: (() => void)[] = [];
 
-  /** `paths`: parts of the data directory, which may lie on several disks. */
+  /** `paths`: parts of the data directory, which may be on different disks. */
   constructor(paths: readonly string[], context: SpaceWatchContext, spaceOf: typeof diskSpaceOf = diskSpaceOf) {
     this.#paths = paths;
     this.#context = context;
@@ -63,14 +63,14 @@ export class SpaceWatch {
     void this.look();
   }
 
-  /** False comes only after another look, so that whoever waits for room asks once a second. */
+  /** Resolves with false only after another periodic check, so that a caller retries at most once a second. */
   async hasRoom(): Promise<boolean> {
     if (this.#room === "none" && this.#parts !== null)
       await new Promise<void>((resolve) => this.#waiting.push(resolve));
     return this.#room !== "none";
   }
 
-  /** `bytes`: written so far in all. */
+  /** `bytes`: the total written so far. */
   onWritten(bytes: number): void {
     this.#size = null;
     if (Math.abs(bytes - this.#writtenBytes) < writtenBytesMax) return;
@@ -78,7 +78,7 @@ export class SpaceWatch {
     void this.look();
   }
 
-  /** Resolves when the disks have been looked at; never rejects. One look at a time. */
+  /** Checks the disks; never rejects. Concurrent calls share one check. */
   look(): Promise<void> {
     this.#looking ??= this.#look()
       .catch((cause: unknown) => {
@@ -90,7 +90,7 @@ export class SpaceWatch {
     return this.#looking;
   }
 
-  /** Resolves once nothing is read any more. */
+  /** Resolves once no check is running. */
   async close(): Promise<void> {
     this.#parts = null;
     clearInterval(this.#timer);
@@ -109,7 +109,7 @@ export class SpaceWatch {
 
   async #look(): Promise<void> {
     if (this.#parts === null) return;
-    // Where space is short, files are merged, and the state becomes smaller without a write.
+    // When space is short, compactions shrink the state without a write.
     if (this.#room !== "ample") this.#size = null;
     this.#size ??= await this.#parts.sizeOf();
     const size = this.#size;

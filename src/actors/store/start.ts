@@ -1,6 +1,6 @@
 /**
  * @module
- * The store's thread: joins the turn to its edges, the board and the disk.
+ * Starts the store actor on its thread: connects its step function to the channels, the shared counters and the disk.
  */
 
 import type { AppliedBatch } from "../../kv/machine/machine.ts";
@@ -160,7 +160,7 @@ class RunningStore implements RunningActor {
     }
   }
 
-  /** Snapshots are the heaviest thing that a store does: who looks at a graph wants to know when. */
+  /** Logs snapshots: they are the store's heaviest work, and explain spikes in the metrics. */
   #tell(input: StoreInput): void {
     const { supervisor } = this.#context;
     if (input.kind === "snapshotMade" && input.snapshot !== null) {

@@ -1,6 +1,6 @@
 /**
  * @module
- * What the store knows between two turns.
+ * The store actor's state between steps.
  */
 
 import { crc32 } from "node:zlib";
@@ -23,54 +23,55 @@ import type { BatchApplied, SettingsChanged, StoreToIngress } from "../protocol/
 import type { Generation, StoreEffects, StoreTask } from "./input.ts";
 
 export interface StoreOptions {
-  /** Tells the commands of this process. */
+  /** Identifies the commands that this process proposed. */
   readonly origin: number;
   readonly limits: HistoryLimits;
-  /** Entries of one batch: bounds the time of one turn. */
+  /** The limit of entries per batch, which bounds the duration of a step. */
   readonly batchEntriesMax: number;
-  /** What of a large command is done in one turn. */
+  /** The number of items of a large command that one step processes. */
   readonly itemsPerStep: number;
-  /** Leases that are due, looked at together. */
+  /** The number of due leases read at a time. */
   readonly dueRowsMax: number;
-  /** Of the rows of a batch whose results are told before LevelDB has it. */
+  /** The size limit for a batch whose results are published before LevelDB has it. */
   readonly redoBytesMax: number;
 }
 
-/** Where an installation stands. Nothing is applied between `building` and its end. */
+/** The phase of a snapshot installation. Nothing is applied from `building` until its end. */
 export type Installation =
-  /** Waits for the write under way. */
+  /** Waits for the write in flight. */
   | { readonly kind: "asked"; readonly snapshot: SnapshotMetadata }
   | { readonly kind: "building"; readonly snapshot: SnapshotMetadata }
-  /** Waits for ingress. */
+  /** Waits for ingress to switch to the generation. */
   | { readonly kind: "entering"; readonly snapshot: SnapshotMetadata; readonly generation: Generation };
 
+/** A batch that is being executed. */
 export interface Making {
   readonly steps: Steps<AppliedBatch>;
   readonly entries: readonly MachineEntry[];
   readonly trim: Trim | null;
-  /** For rows, or for the next turn. */
+  /** Whether it waits for rows, or for the next step. */
   isWaiting: boolean;
 }
 
 /** The progress of the leader's search for expired leases. */
 export interface Expiry {
-  /** The term that this node leads; null when it does not. */
+  /** The term in which this node leads; null if it does not. */
   term: number | null;
-  /** Cluster time as the leader's core has it. */
+  /** The cluster time, as last sent by the leader's raft actor. */
   now: number;
-  /** A word of the time has come for which nothing was read yet. */
+  /** Whether a time update has arrived since the last read. */
   isTold: boolean;
-  /** Up to which time, while leases are being read; null while none are. */
+  /** The time up to which leases are being read; null if no read is in flight. */
   readingTo: number | null;
-  /** Raft has not said what became of the last proposal. */
+  /** Whether raft has yet to report on the last proposal. */
   isProposing: boolean;
   /** The last entries of proposals that are not applied yet, ascending. */
   proposedTo: number[];
-  /** Where the pass under way goes on; null when there is none. */
+  /** The key at which the current scan continues; null if there is no scan. */
   from: Uint8Array | null;
-  /** The earliest time at which a lease that this pass has seen is due. */
+  /** The earliest due time among the leases that this scan has seen. */
   earliest: number;
-  /** No lease is due before. */
+  /** No lease is due before this time. */
   nextLook: number;
 }
 
@@ -91,39 +92,42 @@ function createExpiry(): Expiry {
 export interface StoreState {
   readonly options: StoreOptions;
   generation: Generation;
-  /** As of the last batch written. */
+  /** The metadata as of the last written batch. */
   meta: StateMeta;
-  /** Committed, not in a batch yet; the first has index `meta.appliedIndex + 1` once nothing is being written. Bounded by the core (`applyingBytesMax`). */
+  /**
+   * Committed entries that are not in a batch yet. The first has index `meta.appliedIndex + 1` while no write is in
+   * flight. Bounded by the core (`applyingBytesMax`).
+   */
   waiting: MachineEntry[];
-  /** The last entry that raft has handed over. */
+  /** The last entry received from raft. */
   receivedIndex: LogIndex;
-  /** The cluster's, as of that entry. */
+  /** The cluster version as of that entry. */
   level: number;
-  /** Raft is to be told when these are applied, ascending. */
+  /** The indexes, ascending, at which raft must be notified once they are applied. */
   awaited: LogIndex[];
-  /** The term of the last entry that ingress was told of. */
+  /** The term of the last entry that was reported to ingress. */
   toldTerm: Term;
   writing: AppliedBatch | null;
-  /** Whether that batch is pending: it was told as applied when its write began. */
+  /** Whether that batch is pending: it was published as applied when its write started. */
   isPending: boolean;
-  /** Rows in order that the next batch needs; good until it is written. */
+  /** Ordered rows that the next batch needs; valid until it is written. */
   readonly readAhead: ReadAhead;
-  /** The batch that is being made: nothing is written before it is done. */
+  /** The executing batch. Nothing is written until it is done. */
   making: Making | null;
   trim: Trim | null;
   readingHistory: boolean;
-  /** Of the history; null when it is not known. */
+  /** The oldest chunk of the history; null if unknown. */
   oldest: OldestChunk | null;
-  /** What this store has proposed last as leader, and at which cluster time; null when nothing in this term. */
+  /** The last compaction that this store proposed as leader, with its cluster time; null if none in this term. */
   compaction: { readonly revision: number; readonly time: number } | null;
   readonly expiry: Expiry;
-  /** Raft asks for one at a time. */
+  /** Raft requests one snapshot at a time. */
   isSnapshotAsked: boolean;
   makingSnapshot: boolean;
   /** Index of the newest snapshot that this process knows of. */
   snapshotIndex: LogIndex;
   installation: Installation | null;
-  /** What this turn wants done. */
+  /** The effects of the current step. */
   outbox: Outbox;
 }
 
@@ -142,7 +146,7 @@ export interface Outbox {
   warnings: string[];
 }
 
-/** The store as its state was found on disk; the first turn sends what must be said first. */
+/** Creates the store's state from what is on disk. The first step sends the initial messages. */
 export function createStore(options: StoreOptions, generation: Generation, snapshotIndex: LogIndex): StoreState {
   const { meta, configuration, path } = generation;
   const { appliedIndex, appliedTerm } = meta;
@@ -179,12 +183,12 @@ export function createStore(options: StoreOptions, generation: Generation, snaps
   };
 }
 
-/** One that only waits for the disk to finish with the old generation has not begun. */
+/** False while an installation still waits for the disk to finish with the old generation. */
 export function isInstalling(state: StoreState): boolean {
   return state.installation !== null && state.installation.kind !== "asked";
 }
 
-/** Takes what is to be done out of the state. */
+/** Returns the step's effects, and resets the outbox. */
 export function collectEffects(state: StoreState): StoreEffects {
   const effects = state.outbox;
   state.outbox = emptyOutbox();
@@ -211,7 +215,7 @@ function emptyOutbox(): Outbox {
 // The leader's store proposes commands of its own. No request waits for their results, and each is harmless if it is
 // applied late, twice or never.
 
-/** `awaited`: whether raft is to say what became of the proposal. */
+/** `awaited`: whether raft reports if it accepted the proposal. */
 export function propose(state: StoreState, operations: readonly Operation[], awaited: boolean): void {
   const commands = operations.map((operation) => encodeCommand({ origin: 0, sequence: 1, operation }));
   state.outbox.toRaft.push({ kind: "storeProposal", commands, awaited });
@@ -219,7 +223,7 @@ export function propose(state: StoreState, operations: readonly Operation[], awa
 
 // Ingress holds all cluster metadata in memory. These messages keep it current.
 
-/** All of a generation. */
+/** A message with all metadata of a generation. */
 export function wholeSettings({ reader, meta }: Generation): SettingsChanged {
   return { ...changedSettings(readSettings(reader, crc32), meta.appliedIndex), whole: true };
 }

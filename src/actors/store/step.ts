@@ -1,8 +1,9 @@
 /**
  * @module
- * The store's turn: inputs in, effects out.
+ * One step of the store actor: inputs in, effects out.
  *
- * No threads, disk or clock: rows are read through `RowReader`, all else is an effect that an input answers.
+ * No threads, disk or clock: rows are read through `RowReader`, and all other I/O is an effect that completes with an
+ * input.
  */
 
 import { assert, unreachable } from "../../base/errors/assert.ts";
@@ -16,7 +17,7 @@ import { beginBuild, onBuilt, onGenerationEntered } from "./installation.ts";
 import { machineEntries } from "./machine-entries.ts";
 import { collectEffects, type StoreState } from "./state.ts";
 
-/** Steps through `inputs`, then begins the next batch if none is being written. */
+/** Processes `inputs`, then starts the next batch if none is being written. */
 export function turn(state: StoreState, inputs: readonly StoreInput[]): StoreEffects {
   for (const input of inputs) onInput(state, input);
   beginSnapshot(state);
@@ -64,7 +65,7 @@ function onInput(state: StoreState, input: StoreInput): void {
 function onRaftMessage(state: StoreState, message: RaftToStore): void {
   switch (message.kind) {
     case "apply": {
-      assert(message.firstIndex === state.receivedIndex + 1, "raft hands over committed entries in order, each once");
+      assert(message.firstIndex === state.receivedIndex + 1, "raft sends committed entries in order, each once");
       const entries = machineEntries(message, state.level, (warning) => state.outbox.warnings.push(warning));
       state.receivedIndex += entries.length;
       const configuration = message.configurations.at(-1);
@@ -106,7 +107,9 @@ function onChunkRead({ outbox }: StoreState, chunk: SnapshotChunk): void {
   if (!chunk.found) outbox.toRaft.push({ kind: "snapshotUnusable", lastIncludedIndex: chunk.lastIncludedIndex });
 }
 
-/** A snapshot has all that was told as applied. It is read from LevelDB, so it waits for a pending batch. */
+/**
+ * A snapshot must contain everything published as applied. It is read from LevelDB, so it waits for a pending batch.
+ */
 function beginSnapshot(state: StoreState): void {
   if (!state.isSnapshotAsked || state.isPending) return;
   state.isSnapshotAsked = false;

@@ -1,14 +1,14 @@
 /**
  * @module
- * A write reports nothing until it is done. These timers count progress on the board meanwhile, so that a busy store is not
- * taken for a hung one. Both stop counting when the disk hangs.
+ * A write reports nothing until it is done. These timers count progress in the shared counters meanwhile, so that a
+ * busy store is not mistaken for a hung one. Both stop counting if the disk hangs.
  */
 
 import { statSync } from "node:fs";
 import type { Board } from "../runtime/shared-counters.ts";
 
 const signMs = 1000;
-/** A slow disk writes that many in the time of a sign. */
+/** The number of rows that a slow disk writes in `progressMs`. */
 const rowsPerSign = 16_384;
 
 const compactionCheckMs = 250;

@@ -1,6 +1,6 @@
 /**
  * @module
- * A connection to a peer, up to its answer to the hello.
+ * Connects to a peer and completes the handshake.
  */
 
 import type { Socket } from "node:net";
@@ -26,20 +26,20 @@ import {
 import { orProtocolError, PeerProtocolError } from "./wire/protocol-error.ts";
 
 export type DialOutcome =
-  /** The rest is the peer's. */
+  /** The caller owns the socket. The other fields describe the peer. */
   | { readonly kind: "accepted"; readonly socket: Socket; readonly incarnation: string; readonly levelMax: number }
-  /** By the peer, or by this node because it met another one than it wanted. */
+  /** Rejected by the peer, or by this node because the peer is not the expected one. */
   | {
-      readonly kind: "refused";
+      readonly kind: "rejected";
       readonly refusal: Refusal;
-      /** Of a peer that refuses this node's. */
+      /** The peer's protocol version, if it rejects this node's. */
       readonly version?: unknown;
     }
   | { readonly kind: "failed"; readonly reason: string };
 
-type DialContext = Pick<LinkContext, "limits" | "keeper" | "expectedIncarnation" | "counters" | "tls">;
+type DialContext = Pick<LinkContext, "limits" | "localNode" | "expectedIncarnation" | "counters" | "tls">;
 
-/** One attempt: a connection and a hello. */
+/** One attempt to connect and complete the handshake. */
 interface Attempt {
   readonly address: Address;
   readonly hello: Hello;
@@ -48,9 +48,11 @@ interface Attempt {
 }
 
 /**
- * Dials and says hello: over TLS first, where this node has it; without TLS only to a peer that does not speak it, and
- * only where this node may; to a node of an older release a second time in its own version. Always settles, within the
- * time limits of each step; a socket that is not given away is destroyed. Aborting settles it as failed.
+ * Dials a peer and completes the handshake. Tries TLS first, if this node has it. Falls back to plain TCP only if the
+ * peer has no TLS and this node allows that. Retries with the older protocol version for a node of an older release.
+ *
+ * Always settles, within the timeout of each step. Any socket that is not returned is destroyed. An abort resolves it
+ * as failed.
  */
 export async function dial(
   address: Address,
@@ -63,20 +65,20 @@ export async function dial(
   const overTls = ways.includes("tls") ? await dialOnce("tls", attempt, context) : null;
   if (overTls !== null && (overTls.kind !== "notTls" || !ways.includes("plain"))) return settled(overTls, hello);
   const outcome = settled(await dialOnce("plain", attempt, context), hello);
-  if (outcome.kind !== "refused" || outcome.version !== oldestVersion) return outcome;
+  if (outcome.kind !== "rejected" || outcome.version !== oldestVersion) return outcome;
   const refusal = levelRefusal(hello.to, unsaidLevel, context.keeper.clusterLevel());
-  if (refusal !== undefined) return { kind: "refused", refusal };
+  if (refusal !== undefined) return { kind: "rejected", refusal };
   return settled(await dialOnce("plain", { ...attempt, version: oldestVersion }, context), hello);
 }
 
 type NotTls = Extract<Opened, { kind: "notTls" }>;
 
-/** There is no other way to dial. */
+/** Converts `notTls` to a final outcome, when no other protocol is left to try. */
 function settled(outcome: DialOutcome | NotTls, { from, to }: Hello): DialOutcome {
   if (outcome.kind !== "notTls") return outcome;
   if (!outcome.isPlain) return { kind: "failed", reason: outcome.reason };
-  const detail = `${to} takes no TLS, and ${from} speaks nothing else: start ${to} with --peer-tls both or required`;
-  return { kind: "refused", refusal: { code: "wrongProtocol", detail } };
+  const detail = `${to} does not accept TLS, and ${from} requires it: start ${to} with --peer-tls both or required`;
+  return { kind: "rejected", refusal: { code: "wrongProtocol", detail } };
 }
 
 async function dialOnce(way: Way, attempt: Attempt, context: DialContext): Promise<DialOutcome | NotTls> {
@@ -91,7 +93,7 @@ async function dialOnce(way: Way, attempt: Attempt, context: DialContext): Promi
   if (refusal === undefined) return await sayHello(socket, attempt, context);
   socket.end(encodeHelloAnswer({ accepted: false, ...refusal }));
   socket.destroySoon();
-  return { kind: "refused", refusal };
+  return { kind: "rejected", refusal };
 }
 
 function sayHello(
@@ -102,9 +104,9 @@ function sayHello(
   const { limits } = context;
   return new Promise((resolve) => {
     const reader = new FrameReader(limits.helloBytesMax);
-    let lastError = "it closed the connection without an answer";
+    let lastError = "it closed the connection without a response";
     const timer = setTimeout(
-      () => fail(`no answer to the hello from ${formatAddress(address)} in time`),
+      () => fail(`no response to the handshake from ${formatAddress(address)} in time`),
       limits.helloTimeoutMs,
     );
 
@@ -116,7 +118,7 @@ function sayHello(
       resolve(outcome);
     };
     const fail = (reason: string): void => settle({ kind: "failed", reason });
-    const onAbort = (): void => fail("given up");
+    const onAbort = (): void => fail("aborted");
     const onError = (error: Error): void => {
       lastError = error.message;
     };
@@ -124,7 +126,7 @@ function sayHello(
     const onData = (chunk: Buffer): void => {
       const frames = orProtocolError("frameMalformed", () => reader.push(chunk));
       if (frames instanceof PeerProtocolError) {
-        settle({ kind: "refused", refusal: { code: "wrongProtocol", detail: frames.message } });
+        settle({ kind: "rejected", refusal: { code: "wrongProtocol", detail: frames.message } });
         return;
       }
       const first = frames[0];
@@ -142,15 +144,15 @@ function judge(frame: Uint8Array, hello: Hello, socket: Socket, context: DialCon
   const answer = parseHelloAnswer(frame);
   if (!answer.accepted) {
     const { code, detail, version } = answer;
-    return { kind: "refused", refusal: { code, detail }, ...(code === "wrongProtocol" ? { version } : null) };
+    return { kind: "rejected", refusal: { code, detail }, ...(code === "wrongProtocol" ? { version } : null) };
   }
   if (answer.nodeId !== hello.to) {
-    const detail = `${answer.nodeId} answers at the address of ${hello.to}`;
-    return { kind: "refused", refusal: { code: "wrongNode", detail } };
+    const detail = `${answer.nodeId} responds at the address of ${hello.to}`;
+    return { kind: "rejected", refusal: { code: "wrongNode", detail } };
   }
   const { nodeId, incarnation, levelMax } = answer;
   const refusal =
     levelRefusal(nodeId, levelMax, context.keeper.clusterLevel()) ??
     incarnationRefusal(nodeId, incarnation, context.expectedIncarnation(nodeId));
-  return refusal === undefined ? { kind: "accepted", socket, incarnation, levelMax } : { kind: "refused", refusal };
+  return refusal === undefined ? { kind: "accepted", socket, incarnation, levelMax } : { kind: "rejected", refusal };
 }

@@ -1,6 +1,6 @@
 /**
  * @module
- * An accepted connection on which a peer speaks: only ever read, but for signs of life.
+ * An accepted connection on which a peer sends its messages. This node writes only ping responses to it.
  */
 
 import type { Socket } from "node:net";
@@ -15,7 +15,7 @@ import { orProtocolError, PeerProtocolError } from "./wire/protocol-error.ts";
 
 const pongFrame: Uint8Array = encodeFrame([]);
 
-/** Answers that a peer does not read; more than a healthy one ever leaves. */
+/** The limit for ping responses that the peer has not read. A healthy peer never reaches it. */
 const unreadBytesMax = 4096;
 
 /** The messages of one frame. Throws `CodecError` and `PeerProtocolError`. */
@@ -31,7 +31,7 @@ export function parseFrame(
 
 export class IncomingLink {
   readonly sender: Sender;
-  /** Where the peer said that it can be dialled. */
+  /** The address that the peer advertised in its handshake. */
   readonly raftAddr: string;
   readonly #socket: Socket;
   readonly #context: LinkContext;
@@ -39,7 +39,7 @@ export class IncomingLink {
   #heardAtMs: number = performance.now();
   #closedHere = false;
 
-  /** `onClosed` is called once, whoever closed it. */
+  /** `onClosed` is called once, whichever side closes the connection. */
   constructor(
     { sender, raftAddr }: { readonly sender: Sender; readonly raftAddr: string },
     socket: Socket,
@@ -66,7 +66,7 @@ export class IncomingLink {
     return this.sender.nodeId;
   }
 
-  /** Has the peer said something lately? A live one asks for a sign of life again and again. */
+  /** Whether the peer has sent anything recently. A live peer sends pings regularly. */
   get isAlive(): boolean {
     return performance.now() - this.#heardAtMs < 2 * this.#context.limits.pingIntervalMs;
   }
@@ -75,7 +75,7 @@ export class IncomingLink {
     return this.#socket.isPaused();
   }
 
-  /** Takes nothing more from the kernel; the peer's own queue fills, and it drops. */
+  /** Stops reading from the socket. The peer's send queue then fills, and it drops messages. */
   pause(): void {
     this.#socket.pause();
   }
@@ -85,13 +85,13 @@ export class IncomingLink {
     this.#socket.resume();
   }
 
-  /** Closes a connection that has been silent for too long: a live peer asks for signs of life. */
+  /** Closes a connection that has been idle for too long. A live peer sends pings. */
   tick(nowMs: number, resumedAfterPause: boolean): void {
     if (resumedAfterPause || this.isPaused || this.#context.isCut(this.from)) this.#heardAtMs = nowMs;
     if (nowMs - this.#heardAtMs >= this.#context.limits.incomingIdleMs) this.close();
   }
 
-  /** Closed by this node: nobody is told that the peer disconnected. */
+  /** Closes the connection without reporting a disconnect. */
   close(): void {
     this.#closedHere = true;
     this.#socket.destroy();
@@ -135,7 +135,7 @@ export class IncomingLink {
   #onViolation({ code, message: detail }: PeerProtocolError): void {
     const { counters, log } = this.#context;
     counters.protocolErrors += 1;
-    const message = `the connection from peer ${this.from} is closed, for it broke the protocol (${code}): ${detail}`;
+    const message = `the connection from peer ${this.from} is closed because it broke the protocol (${code}): ${detail}`;
     log.say("warn", `violation ${this.from} ${code}`, message, { peer: this.from, code });
     this.close();
   }

@@ -1,6 +1,6 @@
 /**
  * @module
- * What a node's links are told of it, and what they tell.
+ * The interface between a node and its links: the node's identity, and the callbacks.
  */
 
 import type { NodeId } from "../../raft/types.ts";
@@ -12,33 +12,33 @@ import type { PeerMessage } from "./wire/message-parser.ts";
 export interface LinkIdentity {
   readonly nodeId: NodeId;
   readonly clusterId: string;
-  /** Of this node's data directory. */
+  /** The incarnation of this node's data directory. */
   readonly incarnation: string;
   /** `host:port` at which others reach this node; see `advertise` when the port is known only later. */
   readonly raftAddr: string;
-  /** As in `Hello`. */
+  /** As in `Handshake`. */
   readonly voteHoldMs: number;
   readonly levelMax: number;
 }
 
 export interface LinkCallbacks {
-  /** What one process of a peer said, in its order: all that one read of its connection gave. */
+  /** Receives, in order, all messages from one read of a peer's connection. */
   onMessages(from: Sender, messages: readonly PeerMessage[]): void;
   /** An established connection in either direction was reset or closed by the peer: it has probably died. */
   onDisconnected(peer: NodeId): void;
-  /** The peer cannot be dialled, or shows no sign of life: messages to it are being lost. Once an attempt. */
+  /** The peer cannot be dialled, or does not respond to pings, so messages to it are lost. Called once per attempt. */
   onUnreachable(peer: NodeId): void;
-  /** A question: what a node has to read to be a member now. */
+  /** Query: the cluster version that a member must be able to read now. */
   clusterLevel(): number;
-  /** A question: of that node's data directory; empty or undefined when it is not known yet. */
+  /** Query: the incarnation of that node's data directory; empty or undefined if not known yet. */
   expectedIncarnation(nodeId: NodeId): string | undefined;
-  /** A question: does this node hear a leader? While it does not, its membership may be an old one. */
+  /** Query: whether this node is in contact with a leader. If not, its configuration may be outdated. */
   hearsLeader(): boolean;
   readonly onSnapshotChunk: OnSnapshotChunk;
   readonly onLog: WriteLogLine;
 }
 
-/** What of a node's links is cut, by the ids of its peers. */
+/** Fault injection: the peers to which, and from which, all traffic is dropped. */
 export interface LinkCuts {
   readonly to: readonly NodeId[];
   readonly from: readonly NodeId[];

@@ -1,6 +1,6 @@
 /**
  * @module
- * What every connection of one node shares: its limits, who it is, and whom it tells.
+ * What all connections of one node share: limits, identity, and callbacks.
  */
 
 import type { NodeId } from "../../raft/types.ts";
@@ -15,7 +15,7 @@ export interface LinkCounters {
   dials: number;
   dialsFailed: number;
   accepted: number;
-  /** Hellos refused here, and hellos of this node refused there. */
+  /** Handshakes that this node rejected, and its own that peers rejected. */
   hellosRefused: number;
   disconnects: number;
   protocolErrors: number;
@@ -25,12 +25,12 @@ export interface LinkCounters {
   messagesReceived: number;
 }
 
-/** A process that speaks for a node, as its hello named it. */
+/** A peer's process, as its handshake identified it. */
 export interface Sender {
   readonly nodeId: NodeId;
-  /** Of its data directory. */
+  /** The incarnation of its data directory. */
   readonly incarnation: string;
-  /** The highest level that it reads. */
+  /** The highest cluster version that it reads. */
   readonly levelMax: number;
 }
 
@@ -41,16 +41,16 @@ export interface LinkContext {
   readonly log: QuietLog;
   readonly counters: LinkCounters;
   helloTo(peer: NodeId, purpose: Purpose): Hello;
-  /** Of the process that is to answer when that node is dialled; empty or undefined: any. */
+  /** The incarnation expected when that node is dialled. Empty or undefined allows any. */
   expectedIncarnation(peer: NodeId): string | undefined;
-  /** Fault switch: nothing goes to that node. */
+  /** Fault injection: whether traffic to that node is dropped. */
   isCutTo(peer: NodeId): boolean;
-  /** Fault switch: what comes from that node is not heard. */
+  /** Fault injection: whether traffic from that node is dropped. */
   isCutFrom(peer: NodeId): boolean;
-  /** Cut in either direction: no connection can be made or be missed, since TCP needs both. */
+  /** Whether either direction is cut. TCP needs both, so no connection is then made, and no disconnect is noticed. */
   isCut(peer: NodeId): boolean;
   deliver(from: Sender, messages: readonly PeerMessage[]): void;
-  /** It asked for a sign of life: so it is up. */
+  /** Called for each ping from the peer, which shows that it is up. */
   heardPing(from: NodeId): void;
   disconnected(peer: NodeId): void;
   unreachable(peer: NodeId): void;

@@ -1,7 +1,7 @@
 /**
  * @module
- * All connections of one node to its peers: each node dials each other for what it says, and hears on what it
- * accepted. Everything here belongs to the raft thread; no callback but the questions is called from within a call.
+ * All connections of one node to its peers. A node sends on the connections that it dials, and receives on those that
+ * it accepts. All of this runs on the raft thread. Only the query callbacks are called synchronously from a method.
  */
 
 import type { Socket } from "node:net";
@@ -30,13 +30,13 @@ interface SnapshotUnderWay {
   readonly abort: AbortController;
 }
 
-/** Where a peer says that it is, and where the membership had it when it said so. */
+/** The address that a peer advertises, and the configured address that it overrides. */
 interface Claim {
   readonly address: Address;
   readonly insteadOf: Address;
 }
 
-/** How often established connections are looked after. */
+/** How often established connections are checked. */
 const tickIntervalMs = 500;
 
 export class Links {
@@ -52,9 +52,9 @@ export class Links {
   readonly #receivers = new Map<NodeId, SnapshotReceiver>();
   readonly #senders = new Map<NodeId, SnapshotUnderWay>();
   #peers: ReadonlyMap<NodeId, Address> = new Map();
-  /** Who was expected while the membership was not known. */
+  /** The peers that are expected while the configuration is unknown. */
   readonly #expected = new Map<NodeId, Address>();
-  /** Peers that say of themselves, mostly on a connection that stands, that they are not where the membership has them. */
+  /** Addresses that peers advertise, mostly on an open connection, and that override the configuration. */
   readonly #claims = new Map<NodeId, Claim>();
   #cuts: { readonly to: ReadonlySet<NodeId>; readonly from: ReadonlySet<NodeId> } = { to: new Set(), from: new Set() };
   #raftAddr: string;
@@ -85,16 +85,16 @@ export class Links {
     this.#ticker = setInterval(() => this.#tick(), tickIntervalMs);
   }
 
-  /** Listens for peers; port 0 takes any. Resolves with the port; rejects with `StartError`. */
+  /** Listens for peers; port 0 picks a free one. Resolves with the port; rejects with `StartError`. */
   listen(host: string, port: number): Promise<number> {
     return this.#listener.listen({ host, port });
   }
 
   /**
-   * That peer says elsewhere that it is at `raftAddr`, where nobody has told the membership: it is dialled there as if it
-   * had said so in a hello. Nothing changes for one that has connected by itself, or that the membership does not have.
+   * Dials a peer at `raftAddr`, an address that it advertised elsewhere and that the configuration may lack, as if its
+   * handshake had named it. Does nothing for a peer that is already connected or is not a member.
    *
-   * A node that knows no membership yet believes a certificate without a node's URI by this alone.
+   * A node with no configuration yet uses only these addresses to identify a certificate that has no node URI.
    */
   expectAt(peer: NodeId, raftAddr: string): void {
     const [insteadOf, address] = [this.#peers.get(peer), parseDialledAddress(raftAddr)];
@@ -104,23 +104,22 @@ export class Links {
     this.#outgoing.get(peer)?.moveTo(address);
   }
 
-  /** Of the connections from now on; those that stand go on. Nothing changes for a node without TLS. */
+  /** Sets the credentials for new connections; existing ones stay open. Does nothing on a node without TLS. */
   setCredentials(credentials: Credentials): void {
     this.#context.tls.setCredentials(credentials);
   }
 
-  /** What the next hellos say of where this node is reached. */
+  /** Sets this node's address for later handshakes. */
   advertise(raftAddr: string): void {
     this.#raftAddr = raftAddr;
   }
 
   /**
-   * Who there is to be connected with, this node itself aside. Links to others end, but for those that this node only
-   * knows from their own hello, which end with the connection on which it came. A peer that said there that it is
-   * elsewhere now is dialled where it said, until it is given another address here or that connection ends.
+   * Sets the peers to connect to; this node's own id is ignored. Links to other nodes are closed, unless that node has
+   * an incoming connection: then they close with it. A peer whose handshake advertised another address is dialled
+   * there, until its configured address changes or that connection closes.
    *
-   * Every connection that stands is judged again, as its hello was: its node may have been replaced, or been let in
-   * before this one knew its members.
+   * Validates every open connection again: its node may have been replaced, or accepted before the members were known.
    */
   setPeers(peers: ReadonlyMap<NodeId, Address>): void {
     const before = this.#peers;
@@ -136,8 +135,8 @@ export class Links {
   }
 
   /**
-   * Sends frames that are encoded already; they must not change afterwards. False: it is lost (no connection, or the
-   * queue is full), and the core should hear `peerUnreachable`. True promises nothing.
+   * Sends an encoded frame, which must not change afterwards. Returns false if it is dropped (no connection, or a full
+   * queue): the core should then get `peerUnreachable`. True does not guarantee delivery.
    */
   send(peer: NodeId, frame: Uint8Array): boolean {
     return this.#outgoing.get(peer)?.send([frame]) ?? false;
@@ -161,8 +160,9 @@ export class Links {
   }
 
   /**
-   * Moves a snapshot to `peer` over a connection of its own; `message` is its InstallSnapshotRequest, which the peer's core
-   * gets after the last byte. Resolves with whether it arrived whole; a second one to the same peer replaces the first.
+   * Sends a snapshot to `peer` on a separate connection. `message` is its InstallSnapshotRequest, which the peer's core
+   * gets after the last byte. Resolves with whether all of it arrived. A new transfer to the same peer aborts the
+   * previous one.
    */
   async sendSnapshot(peer: NodeId, message: Message, readPart: ReadSnapshotPart): Promise<boolean> {
     this.#senders.get(peer)?.abort.abort();
@@ -177,7 +177,7 @@ export class Links {
     }
   }
 
-  /** Reads no more messages until `resume`: the mailbox is full. Snapshots pace themselves. */
+  /** Stops reading messages until `resume`, because the mailbox is full. Snapshots have their own flow control. */
   pause(): void {
     this.#paused = true;
     for (const link of this.#incoming.values()) link.pause();
@@ -188,7 +188,7 @@ export class Links {
     for (const link of this.#incoming.values()) link.resume();
   }
 
-  /** Waiting to be written, over all peers. */
+  /** The total size of all send queues. */
   queuedBytes(): number {
     let bytes = 0;
     for (const link of this.#outgoing.values()) bytes += link.queuedBytes;
@@ -201,9 +201,9 @@ export class Links {
   }
 
   /**
-   * Fault switch: nothing goes to the ids of `to`, and nothing that the ids of `from` say is heard, as on a network that
-   * drops every packet. Replaces what was cut before. Connections are left hanging, nobody hears of a close, and
-   * none is made to or from a node that is cut off in either direction. Those no longer cut are dialled at once.
+   * Fault injection: silently drops all traffic to the ids in `to` and from the ids in `from`, and replaces earlier
+   * cuts. Connections hang, and no close is reported. No new connection is made with a node that is cut in either
+   * direction. Peers that are no longer cut are dialled at once.
    */
   setCuts(cuts: LinkCuts): void {
     const before = new Set([...this.#cuts.to, ...this.#cuts.from]);
@@ -235,7 +235,7 @@ export class Links {
         incarnationRefusal(nodeId, incarnation, callbacks.expectedIncarnation(nodeId));
       if (refusal === undefined) continue;
       const message = `the connection from peer ${link.from} is closed: ${refusal.detail}`;
-      this.#context.log.say("warn", `judged ${link.from}`, message, { peer: link.from });
+      this.#context.log.say("warn", `revalidated ${link.from}`, message, { peer: link.from });
       link.close();
       if (link instanceof IncomingLink) this.#onIncomingClosed(link);
     }
@@ -285,7 +285,7 @@ export class Links {
         levelMax,
         level: callbacks.clusterLevel(),
       }),
-      // A node is answered where it speaks from.
+      // Send to the same incarnation that this node receives from.
       expectedIncarnation: (peer) =>
         this.#incoming.get(peer)?.sender.incarnation ?? callbacks.expectedIncarnation(peer),
       isCutTo: (peer) => this.#cuts.to.has(peer),
@@ -321,7 +321,7 @@ export class Links {
     this.#outgoing.get(from)?.keepTo(incarnation);
   }
 
-  /** A peer that has just dialled is up, and knows best where it is. */
+  /** A peer that has just connected is up, and its own address is the most reliable one. */
   #reach({ from, raftAddr }: Hello, way: string): void {
     const known = this.#outgoing.get(from);
     const address = parseDialledAddress(raftAddr);
@@ -336,7 +336,7 @@ export class Links {
     this.#context.log.say("info", `accepted ${from}`, `peer ${from} has connected${way}`, fields);
   }
 
-  /** A membership that is new here may be an old one, as when a log is read from its beginning: the hello came later. */
+  /** Prefers the handshake's address: a newly applied configuration may be old, as while the log is replayed. */
   #believeHello(peer: NodeId, insteadOf: Address): void {
     const address = parseDialledAddress(this.#incoming.get(peer)?.raftAddr ?? "");
     if (address !== null) this.#claims.set(peer, { address, insteadOf });
@@ -351,7 +351,7 @@ export class Links {
     this.#dropUnwanted(link.from);
   }
 
-  /** Where to dial a peer that the membership has at `known`. */
+  /** Where to dial a peer whose configured address is `current`. */
   #addressOf(peer: NodeId, known: Address): Address {
     const claim = this.#claims.get(peer);
     if (claim !== undefined && formatAddress(claim.insteadOf) === formatAddress(known)) return claim.address;
@@ -369,7 +369,7 @@ export class Links {
     const nowMs = performance.now();
     const resumedAfterPause = nowMs - this.#tickedAtMs > 4 * tickIntervalMs;
     this.#tickedAtMs = nowMs;
-    // Without a leader, other data directories are let in, too. One that stayed would keep the member's own one out.
+    // Without a leader, any incarnation is accepted. A wrong one that stayed connected would lock out the real member.
     if (this.#callbacks.hearsLeader()) this.#judgeAgain();
     for (const link of this.#outgoing.values()) link.tick(nowMs, resumedAfterPause);
     for (const link of this.#incoming.values()) link.tick(nowMs, resumedAfterPause);

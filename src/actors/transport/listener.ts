@@ -1,6 +1,7 @@
 /**
  * @module
- * Accepts connections and hears their hellos. A stranger costs a few KiB, for a few seconds, and one of a few places.
+ * Accepts connections and validates their handshakes. An unidentified connection holds a few KiB and one of a few
+ * slots, for a few seconds at most.
  */
 
 import { createServer, type Server, type Socket } from "node:net";
@@ -22,26 +23,26 @@ import {
 } from "./wire/handshake.ts";
 import { orProtocolError, PeerProtocolError } from "./wire/protocol-error.ts";
 
-/** Has not been answered yet. */
+/** A connection whose handshake has had no response yet. */
 interface Stranger {
-  /** What is said to it goes here: the accepted socket, or the one that makes TLS of it. */
+  /** The socket to write to: the accepted one, or its TLS wrapper. */
   socket: Socket;
   /** The same socket, if it has TLS. */
   secure: TLSSocket | null;
   readonly address: string;
   readonly timer: NodeJS.Timeout;
-  /** Set while the fault switch keeps its hello from being answered. */
+  /** Set while fault injection withholds the handshake response. */
   held: boolean;
-  /** Stops listening to the socket, which is given away or destroyed. */
+  /** Stops tracking the socket, which is then handed over or destroyed. */
   release(): void;
 }
 
 export interface ListenerHandlers {
-  /** The hello is accepted and answered; the socket is the receiver's from now on. */
+  /** Called once the handshake is accepted and the response is sent. The handler owns the socket from now on. */
   onWelcome(socket: Socket, hello: Hello): void;
-  /** Of this node's data directory; said in the answer. */
+  /** The incarnation of this node's data directory, sent in the response. */
   readonly incarnation: string;
-  /** Accepted connections beyond the strangers. */
+  /** The number of accepted connections that have completed the handshake. */
   establishedCount(): number;
 }
 
@@ -60,12 +61,12 @@ export class Listener {
     );
     this.#server.maxConnections = context.limits.connectionsMax + context.limits.strangersMax;
     this.#server.on("drop", (dropped) => {
-      const message = `a connection from ${dropped?.remoteAddress ?? "somewhere"} is dropped: there are as many as this node takes`;
+      const message = `a connection from ${dropped?.remoteAddress ?? "somewhere"} is dropped: this node has reached its connection limit`;
       context.log.say("warn", "drop", message, {});
     });
   }
 
-  /** Resolves with the port; rejects with `StartError` when it cannot be had. */
+  /** Resolves with the port; rejects with `StartError` if it cannot be bound. */
   listen(address: Address): Promise<number> {
     return new Promise((resolve, reject) => {
       const onError = (error: NodeJS.ErrnoException): void => {
@@ -76,7 +77,7 @@ export class Listener {
       this.#server.once("error", onError);
       this.#server.listen({ host: address.host, port: address.port }, () => {
         this.#server.off("error", onError);
-        // What fails later is one accept (out of descriptors), not the listener.
+        // A later error affects one accept (out of descriptors), not the listener.
         this.#server.on("error", (error) => {
           this.#context.log.say("error", "listener", `a peer could not be accepted: ${error.message}`, {});
         });
@@ -86,12 +87,12 @@ export class Listener {
     });
   }
 
-  /** Closes those whose hello was held back by the fault switch: they dial again. */
+  /** Closes the connections that fault injection has held, so that their peers dial again. */
   dropHeld(): void {
     for (const stranger of this.#strangers) if (stranger.held) this.#drop(stranger);
   }
 
-  /** Resolves when nothing is accepted any more; the connections given away are for their owners to close. */
+  /** Resolves when the listener is closed. The owners of established connections must close those. */
   close(): Promise<void> {
     for (const stranger of this.#strangers) this.#drop(stranger);
     return new Promise((resolve) => {
@@ -107,7 +108,7 @@ export class Listener {
     const onError = (): void => undefined;
     const onClose = (): void => this.#drop(stranger);
     const timer = setTimeout(() => {
-      const message = `a connection from ${address} is closed: it said no hello within ${limits.helloTimeoutMs} ms`;
+      const message = `a connection from ${address} is closed: it sent no handshake within ${limits.helloTimeoutMs} ms`;
       log.say("info", `mute ${address}`, message, { address });
       this.#drop(stranger);
     }, limits.helloTimeoutMs);
@@ -131,8 +132,8 @@ export class Listener {
         return;
       }
       if (tls.mode === "off") {
-        const detail = `it speaks TLS, and ${keeper.nodeId} takes none: start ${keeper.nodeId} with --peer-tls both`;
-        // A node that may do without TLS asks with it first.
+        const detail = `it uses TLS, and ${keeper.nodeId} does not accept it: start ${keeper.nodeId} with --peer-tls both`;
+        // Only `info`: a node in mode `both` always tries TLS first.
         this.#refuse(stranger, undefined, { code: "wrongProtocol", detail }, "info");
         return;
       }
@@ -151,7 +152,7 @@ export class Listener {
     if (stranger.held) return;
     const frames = orProtocolError("frameMalformed", () => reader.push(chunk));
     if (frames instanceof PeerProtocolError) {
-      this.#refuse(stranger, undefined, { code: "wrongProtocol", detail: `it begins wrongly: ${frames.message}` });
+      this.#refuse(stranger, undefined, { code: "wrongProtocol", detail: `its first frame is invalid: ${frames.message}` });
       return;
     }
     const first = frames[0];
@@ -165,7 +166,7 @@ export class Listener {
     if ("code" in hello) {
       this.#refuse(stranger, undefined, hello);
     } else if (frames.length > 1 || !reader.isBetweenFrames) {
-      this.#refuse(stranger, hello, { code: "wrongProtocol", detail: "it went on before its hello was answered" });
+      this.#refuse(stranger, hello, { code: "wrongProtocol", detail: "it sent more data before the handshake response" });
     } else {
       this.#onHello(stranger, hello);
     }
@@ -181,7 +182,7 @@ export class Listener {
     } else if (this.#handlers.establishedCount() >= limits.connectionsMax) {
       this.#refuse(stranger, hello, {
         code: "tooManyConnections",
-        detail: `this node takes ${limits.connectionsMax} connections`,
+        detail: `this node accepts at most ${limits.connectionsMax} connections`,
       });
     } else {
       stranger.release();
@@ -193,25 +194,25 @@ export class Listener {
     }
   }
 
-  /** Of the connection, whatever is said on it. */
+  /** Checks the connection's certificate, or that a plain connection is allowed. */
   #refusalOfWay({ secure }: Stranger, { from }: Hello): Refusal | undefined {
     const { tls, keeper } = this.#context;
     if (secure !== null) return tls.refusalOf(from, secure);
     if (tls.mode !== "required") return undefined;
     const detail =
-      `${from} speaks without TLS, and ${keeper.nodeId} takes nothing else: start ${from} with --peer-tls-cert, ` +
+      `${from} does not use TLS, and ${keeper.nodeId} requires it: start ${from} with --peer-tls-cert, ` +
       "--peer-tls-key and --peer-tls-ca";
     return { code: "wrongProtocol", detail };
   }
 
-  /** In place of a hello: the dialler does not take this node for the one that it wants. */
+  /** Handles a rejection that arrives instead of a handshake: the dialer does not accept this node's certificate. */
   #onObjection(stranger: Stranger, { code, detail }: Refusal): void {
     const { counters, log } = this.#context;
     const { address, secure } = stranger;
     counters.hellosRefused += 1;
-    // Strangers do not write into the log.
+    // Text from an unauthenticated client is not logged.
     const why = secure?.authorized === true ? `: ${detail}` : "";
-    const message = `a node at ${address} has dialled this one and refuses it (${code})${why}`;
+    const message = `a node at ${address} has dialled this one and rejects it (${code})${why}`;
     log.say("warn", `objection ${address} ${code}`, message, { address, code });
     this.#drop(stranger);
   }
@@ -223,8 +224,8 @@ export class Listener {
     counters.hellosRefused += 1;
     const who = hello === undefined ? "a connection" : `peer ${hello.from}`;
     const peer = hello?.from ?? null;
-    const message = `${who} from ${address} is refused (${code}): ${detail}`;
-    log.say(level, `refuse ${peer ?? address} ${code}`, message, { peer, address, code });
+    const message = `${who} from ${address} is rejected (${code}): ${detail}`;
+    log.say(level, `reject ${peer ?? address} ${code}`, message, { peer, address, code });
     stranger.release();
     socket.end(encodeHelloAnswer({ accepted: false, code, detail }, hello?.version));
     socket.destroySoon();

@@ -1,6 +1,6 @@
 /**
  * @module
- * A connection to a peer's address, with TLS or without, before anything is said on it.
+ * Opens a TCP or TLS connection to a peer's address, before the peer handshake.
  */
 
 import { connect, type Socket } from "node:net";
@@ -10,21 +10,21 @@ import { handshakeFaultOf } from "../../base/tls/fault.ts";
 import type { LinkLimits } from "./wire/limits.ts";
 
 export type Opened =
-  /** `secure`: the same socket, when it has TLS. Errors of it are heard. */
+  /** `secure` is the same socket, if it has TLS. The socket has an error listener. */
   | { readonly kind: "open"; readonly socket: Socket; readonly secure: TLSSocket | null }
   | { readonly kind: "failed"; readonly reason: string }
-  /** The other end took the connection, and said nothing in TLS. */
+  /** The other end accepted the connection, but did not respond in TLS. */
   | { readonly kind: "notTls"; readonly reason: string; readonly isPlain: boolean };
 
 /** Kernel keepalive, for paths that forget idle connections. */
 const keepAliveDelayMs = 10_000;
 
-/** What OpenSSL says of bytes that are no TLS record. */
+/** OpenSSL's error code for bytes that are not a TLS record. */
 const noRecordCode = "ERR_SSL_WRONG_VERSION_NUMBER";
 
 /**
- * `begin` makes TLS of the connection; null leaves it plain. Always settles, within the time limits of both steps; a socket
- * that is not given away is destroyed. Aborting settles it as failed.
+ * `startTls` upgrades the connection; null leaves it plain. Always settles, within the timeouts of both steps. Any
+ * socket that is not returned is destroyed. An abort resolves it as failed.
  */
 export function openConnection(
   address: Address,
@@ -40,7 +40,7 @@ export function openConnection(
       keepAlive: true,
       keepAliveInitialDelay: keepAliveDelayMs,
     });
-    let last = { message: "it closed the connection without an answer", code: "" };
+    let last = { message: "it closed the connection without a response", code: "" };
     let timer = setTimeout(() => fail("no connection in time"), limits.connectTimeoutMs);
 
     const settle = (opened: Opened): void => {
@@ -51,7 +51,7 @@ export function openConnection(
       resolve(opened);
     };
     const fail = (reason: string): void => settle({ kind: "failed", reason });
-    const onAbort = (): void => fail("given up");
+    const onAbort = (): void => fail("aborted");
     const onError = (error: NodeJS.ErrnoException): void => {
       last = { message: handshakeFaultOf(error), code: error.code ?? "" };
     };
@@ -61,7 +61,7 @@ export function openConnection(
       timer = setTimeout(() => fail("no TLS handshake in time"), limits.helloTimeoutMs);
       const socket = start(raw);
       const onEnd = (): void => {
-        // Any other code of OpenSSL's is about TLS that the other end has spoken.
+        // Any other OpenSSL code means that the other end did use TLS.
         const isTls = last.code.startsWith("ERR_SSL_") && last.code !== noRecordCode;
         if (isTls) fail(`the TLS handshake failed: ${last.message}`);
         else settle({ kind: "notTls", reason: last.message, isPlain: last.code === noRecordCode });

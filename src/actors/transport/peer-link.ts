@@ -1,7 +1,7 @@
 /**
  * @module
- * The one connection on which this node speaks to a peer: dialled when the peer is known, again after each loss, and
- * only ever written to. What it hears is signs of life.
+ * The one connection on which this node sends to a peer. It is dialled when the peer becomes known, and again after
+ * each loss. It receives only ping responses.
  */
 
 import type { Socket } from "node:net";
@@ -17,25 +17,25 @@ import { encodeFrame } from "./wire/frame.ts";
 const timerSlackMs = 5;
 
 type LinkState =
-  /** `queue` waits for the hello's answer; `abort` gives up. */
+  /** `queue` holds frames until the handshake completes; `abort` cancels the dial. */
   | { readonly kind: "dialing"; readonly abort: AbortController; readonly queue: Uint8Array[]; queuedBytes: number }
   | EstablishedLink
   /** Backing off until `timer`; what is sent meanwhile is lost. */
   | { readonly kind: "waiting"; readonly timer: NodeJS.Timeout }
-  /** Cut off by the fault switch while it had no connection. */
+  /** Cut by fault injection while it had no connection. */
   | { readonly kind: "cut" }
   | { readonly kind: "closed" };
 
 interface EstablishedLink {
   readonly kind: "established";
   readonly socket: Socket;
-  /** Of the process that answered. */
+  /** The incarnation of the process that responded. */
   readonly incarnation: string;
   readonly levelMax: number;
   pingedAtMs: number;
-  /** The oldest moment since when nothing shows that the peer still reads. Null: nothing is awaited. */
+  /** Since when a ping has been outstanding with no sign that the peer reads. Null if none is outstanding. */
   silentSinceMs: number | null;
-  /** Bytes handed to the kernel when last looked at. */
+  /** Bytes passed to the kernel, as of the last tick. */
   handedBytes: number;
 }
 
@@ -46,7 +46,7 @@ export class PeerLink {
   readonly #context: LinkContext;
   #address: Address;
   #state: LinkState = { kind: "closed" };
-  /** Dials that failed since the last accepted hello. */
+  /** Failed dials since the last accepted handshake. */
   #failures = 0;
 
   constructor(peer: NodeId, address: Address, context: LinkContext) {
@@ -69,14 +69,14 @@ export class PeerLink {
     return this.#state.kind === "established" ? this.#state.socket.writableLength : 0;
   }
 
-  /** Would a frame be taken now? Saves the encoding for a peer that is down. */
+  /** Whether a frame would be accepted now. Saves the encoding for a peer that is down. */
   get isOpen(): boolean {
     return this.#state.kind === "dialing" || this.#state.kind === "established";
   }
 
   /**
-   * Writes frames in one go, before it returns as far as the kernel takes them. False: one is lost, and those after it,
-   * since there is no connection or too much waits. The bytes must not change afterwards.
+   * Writes the frames together, synchronously as far as the kernel accepts them. Returns false if one frame and all
+   * after it are dropped: there is no connection, or the queue is full. The bytes must not change afterwards.
    */
   send(frames: readonly Uint8Array[]): boolean {
     const socket = this.#state.kind === "established" && frames.length > 1 ? this.#state.socket : null;
@@ -104,7 +104,7 @@ export class PeerLink {
     return true;
   }
 
-  /** The next connection goes there; one that stands elsewhere is left for it. */
+  /** Changes the peer's address. If it differs, closes the current connection and dials the new address. */
   moveTo(address: Address): void {
     if (address.host === this.#address.host && address.port === this.#address.port) return;
     this.#address = address;
@@ -114,8 +114,8 @@ export class PeerLink {
   }
 
   /**
-   * Leaves a process that is of another data directory than that, or cannot read what the cluster writes, and dials anew.
-   * Empty: any directory will do.
+   * Dials again if the connected process has another incarnation, or cannot read the cluster's version. An empty
+   * `incarnation` allows any.
    */
   keepTo(incarnation: string): void {
     if (this.#state.kind !== "established") return;
@@ -132,7 +132,7 @@ export class PeerLink {
     this.#dial();
   }
 
-  /** The peer may be another process now, or within reach again: dials, or asks for a sign of life. */
+  /** Dials or pings at once, because the peer may have restarted or become reachable again. */
   retryNow(): void {
     if (this.#state.kind === "established") {
       this.#ping(this.#state, performance.now());
@@ -143,8 +143,8 @@ export class PeerLink {
   }
 
   /**
-   * Looks after an established link; called every so often. After a pause of this whole process
-   * (`resumedAfterPause`) nobody is blamed for silence: timers fire before sockets are read.
+   * Pings an established link, and detects a dead one. Called periodically. After a pause of this whole process
+   * (`resumedAfterPause`) silence does not count, because timers fire before sockets are read.
    */
   tick(nowMs: number, resumedAfterPause: boolean): void {
     const state = this.#state;
@@ -204,8 +204,8 @@ export class PeerLink {
     }
     const { code, detail } = outcome.refusal;
     counters.hellosRefused += 1;
-    const message = `peer ${this.#peer} at ${address} and this node refuse each other (${code}): ${detail}`;
-    log.say("warn", `refused ${this.#peer} ${code}`, message, { peer: this.#peer, address, code });
+    const message = `peer ${this.#peer} at ${address} and this node reject each other (${code}): ${detail}`;
+    log.say("warn", `rejected ${this.#peer} ${code}`, message, { peer: this.#peer, address, code });
   }
 
   #establish(
@@ -229,7 +229,7 @@ export class PeerLink {
     socket.on("error", (error) => {
       reason = error.message;
     });
-    // A peer answers pings and says nothing else here, so what comes needs no reading to be a sign of life.
+    // The peer sends only ping responses here, so any data shows that it is alive and needs no parsing.
     socket.on("data", () => {
       if (!this.#context.isCutFrom(this.#peer)) state.silentSinceMs = null;
     });
@@ -250,7 +250,7 @@ export class PeerLink {
 
   #onSilent(socket: Socket): void {
     const { limits } = this.#context;
-    const message = `peer ${this.#peer} has given no sign of life for ${limits.linkDeadMs} ms: its connection is given up`;
+    const message = `peer ${this.#peer} has not responded to pings for ${limits.linkDeadMs} ms: its connection is closed`;
     this.#sayLost("warn", "silent", message);
     this.#backOff();
     socket.destroy();
@@ -267,7 +267,7 @@ export class PeerLink {
     this.#context.disconnected(this.#peer);
   }
 
-  /** Whoever has read that a connection was lost also reads when it is back. */
+  /** Logs a lost connection, and makes sure that the next reconnection is logged too. */
   #sayLost(level: LogLevel, topic: string, message: string): void {
     const { log } = this.#context;
     if (log.say(level, `${topic} ${this.#peer}`, message, { peer: this.#peer })) log.forget(`connected ${this.#peer}`);
@@ -281,7 +281,7 @@ export class PeerLink {
     this.#state = { kind: "waiting", timer };
   }
 
-  /** Lets go of whatever the present state holds. */
+  /** Releases the resources of the current state. */
   #leave(): void {
     const state = this.#state;
     this.#state = { kind: "closed" };

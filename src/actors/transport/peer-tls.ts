@@ -1,7 +1,7 @@
 /**
  * @module
- * Mutual TLS between nodes: which connections are encrypted, and whether the certificate at the other end belongs to the
- * node that speaks there.
+ * Mutual TLS between nodes: which connections are encrypted, and whether a peer's certificate belongs to the node that
+ * it claims to be.
  */
 
 import { constants } from "node:crypto";
@@ -16,7 +16,7 @@ import type { NodeId } from "../../raft/types.ts";
 import type { QuietLog } from "./quiet-log.ts";
 import type { Refusal } from "./wire/handshake.ts";
 
-/** How a connection is begun. */
+/** The protocol of a connection. */
 export type Way = "tls" | "plain";
 
 const waysOf: Readonly<Record<TlsMode, readonly Way[]>> = {
@@ -34,7 +34,7 @@ const namesShownMax = 200;
 
 export class PeerTls {
   readonly mode: TlsMode;
-  /** Of the members, by id: a certificate without a node's URI belongs to the member at the host that it names. */
+  /** The members' hosts, by id. A certificate without a node URI belongs to the member whose host it names. */
   readonly #hosts: () => Iterable<readonly [NodeId, string]>;
   readonly #server: SecureServer | null;
   #context: SecureContext | null;
@@ -51,12 +51,12 @@ export class PeerTls {
     this.#server = options === null ? null : new SecureServer(options, onFailed);
   }
 
-  /** Ways to dial a peer, the next only when the peer does not speak the one before. */
+  /** The protocols to dial with, in order. The next is tried only if the peer does not support the previous one. */
   get ways(): readonly Way[] {
     return waysOf[this.mode];
   }
 
-  /** For the connections from now on. Those that stand go on. */
+  /** Sets the credentials for new connections. Existing ones stay open. */
   setCredentials(credentials: Credentials): void {
     if (this.#server === null) return;
     const options = optionsOf(credentials);
@@ -69,7 +69,7 @@ export class PeerTls {
     this.#server?.accept(socket, take);
   }
 
-  /** The dialling side, on a connection that stands. Whose certificate the other end has is for `refusalOf` to judge. */
+  /** The dialling side: starts TLS on an open connection. `validateCertificate` checks the peer's certificate. */
   begin(socket: Socket): TLSSocket {
     if (this.#context === null) throw new Error("this node has no certificate to dial with");
     const secureContext = this.#context;
@@ -81,7 +81,7 @@ export class PeerTls {
     const fault = certificateFaultOf(socket);
     if (fault !== undefined) return { code: "wrongCertificate", detail: `the certificate of ${nodeId} ${fault}` };
     const certificate = certificateOf(socket);
-    if (certificate === undefined) return { code: "wrongCertificate", detail: `${nodeId} shows no certificate` };
+    if (certificate === undefined) return { code: "wrongCertificate", detail: `${nodeId} presents no certificate` };
     const holder = memberIdOf(certificate, this.#hosts());
     if (holder === nodeId) return undefined;
     const names = (certificate.subjectaltname ?? "none").slice(0, namesShownMax);
@@ -91,7 +91,7 @@ export class PeerTls {
   }
 }
 
-/** No session is resumed: each connection shows a certificate that is valid now. */
+/** Sessions are never resumed, so each connection presents a certificate that is valid now. */
 function optionsOf({ cert, key, ca = "" }: Credentials): TlsOptions {
   return {
     cert,
@@ -100,7 +100,7 @@ function optionsOf({ cert, key, ca = "" }: Credentials): TlsOptions {
     allowPartialTrustChain: true,
     minVersion: "TLSv1.2",
     secureOptions: constants.SSL_OP_NO_RENEGOTIATION | constants.SSL_OP_NO_TICKET,
-    // `refusalOf` judges, and both ends hear why.
+    // `validateCertificate` decides instead, so that both ends can log the reason.
     requestCert: true,
     rejectUnauthorized: false,
   };

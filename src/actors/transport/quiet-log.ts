@@ -1,6 +1,6 @@
 /**
  * @module
- * Log lines that repeat are said once in a while: a peer that is down for an hour is not news every second.
+ * Rate-limits repeated log lines, so that a peer that is down for an hour is not logged every second.
  */
 
 export type LogLevel = "debug" | "info" | "warn" | "error";
@@ -11,13 +11,13 @@ export interface LinkLogFields {
 
 export type WriteLogLine = (level: LogLevel, message: string, fields: LinkLogFields) => void;
 
-/** Reasons remembered; strangers make no more of them than this. */
+/** Bounds the number of tracked topics, which unidentified connections can create. */
 const topicsMax = 256;
 
 export class QuietLog {
   readonly #write: WriteLogLine;
   readonly #intervalMs: number;
-  /** When a topic was last spoken of, oldest first. */
+  /** When each topic was last logged, oldest first. */
   readonly #spokenAtMs = new Map<string, number>();
 
   constructor(write: WriteLogLine, intervalMs: number) {
@@ -26,8 +26,8 @@ export class QuietLog {
   }
 
   /**
-   * Writes the line unless one of the same topic, which names peer and reason, was written within the interval.
-   * Gives whether it did.
+   * Writes the line, unless one with the same topic (peer and reason) was written within the interval. Returns whether
+   * it did.
    */
   say(level: LogLevel, topic: string, message: string, fields: LinkLogFields): boolean {
     const nowMs = performance.now();
@@ -43,7 +43,7 @@ export class QuietLog {
     return true;
   }
 
-  /** Something changed for better: the next trouble of this topic is news. */
+  /** Resets a topic after a recovery, so that its next line is written at once. */
   forget(topic: string): void {
     this.#spokenAtMs.delete(topic);
   }

@@ -1,7 +1,7 @@
 /**
  * @module
- * The conversation that moves a snapshot (Figure 13): a header, then chunks, each answered before the next. All are
- * frames with one item: the InstallSnapshotRequest, `[offset, bytes, last]`, and back `[offset, accepted]`.
+ * The snapshot transfer protocol (Figure 13): a header, then chunks, each acknowledged before the next. Every frame has
+ * one item: the InstallSnapshotRequest, a chunk `[offset, bytes, last]`, or an acknowledgement `[offset, accepted]`.
  */
 
 import { decodeUntrusted } from "../../base/cbor/codec.ts";
@@ -22,7 +22,7 @@ export interface SnapshotChunkFrame {
 export interface SnapshotAck {
   /** Where the next chunk starts. */
   readonly offset: number;
-  /** False: the whole transfer is off. */
+  /** False aborts the whole transfer. */
   readonly accepted: boolean;
 }
 
@@ -39,11 +39,11 @@ export function encodeSnapshotAck({ offset, accepted }: SnapshotAck): Uint8Array
   return encodeFrame([[offset, accepted]]);
 }
 
-/** Throws `CodecError` and `PeerProtocolError`, like the next two. */
+/** Throws `CodecError` or `PeerProtocolError`. */
 export function parseSnapshotHeader(
   frame: Uint8Array,
   from: string,
-  context: Pick<LinkContext, "limits" | "keeper">,
+  context: Pick<LinkContext, "limits" | "localNode">,
 ): InstallSnapshotRequest {
   const [first, second] = parseFrame(frame, from, context);
   if (first?.kind === "core" && first.message.kind === "installSnapshotRequest" && second === undefined) {

@@ -18,7 +18,7 @@ import {
 import { FrameReader } from "./wire/frame.ts";
 import { orProtocolError, PeerProtocolError } from "./wire/protocol-error.ts";
 
-/** Keeps a chunk; the last one is answered once the whole is verified and durable. */
+/** Stores a chunk. For the last one, it resolves once the whole snapshot is verified and durable. */
 export type OnSnapshotChunk = (
   from: NodeId,
   message: InstallSnapshotRequest,
@@ -34,7 +34,7 @@ export class SnapshotReceiver {
   readonly #onChunk: OnSnapshotChunk;
   readonly #reader: FrameReader;
   #message: InstallSnapshotRequest | null = null;
-  /** A chunk is being kept: the sender waits for the answer, and may not go on. */
+  /** Set while a chunk is being stored. The sender must wait for its acknowledgement. */
   #busy = false;
   #progressAtMs: number = performance.now();
 
@@ -74,7 +74,7 @@ export class SnapshotReceiver {
     if (chunk instanceof PeerProtocolError) {
       const { counters, log } = this.#context;
       counters.protocolErrors += 1;
-      const message = `the snapshot from peer ${this.from} is given up, for it broke the protocol (${chunk.code}): ${chunk.message}`;
+      const message = `the snapshot from peer ${this.from} is aborted because the peer broke the protocol (${chunk.code}): ${chunk.message}`;
       log.say("warn", `snapshot from ${this.from}`, message, { peer: this.from, code: chunk.code });
       this.close();
     } else if (chunk !== undefined && this.#message !== null) {
@@ -89,7 +89,7 @@ export class SnapshotReceiver {
       if (this.#message === null) {
         this.#message = parseSnapshotHeader(frame, this.from, this.#context);
       } else if (this.#busy || chunk !== undefined) {
-        throw new PeerProtocolError("frameUnexpected", "a chunk before the one before was answered");
+        throw new PeerProtocolError("frameUnexpected", "a chunk arrived before the previous one was acknowledged");
       } else {
         chunk = parseSnapshotChunk(frame, this.#context);
       }
@@ -103,7 +103,8 @@ export class SnapshotReceiver {
     this.#busy = false;
     this.#progressAtMs = performance.now();
     if (this.#socket.destroyed) return;
-    // The core hears of the snapshot before its sender does, and in any case before another could begin.
+    // The core learns of the snapshot before the sender gets its acknowledgement, and so before another transfer can
+    // start.
     if (ack.accepted && last) this.#context.deliver(this.sender, [{ kind: "core", message, entries: undefined }]);
     const frame = encodeSnapshotAck(ack);
     if (ack.accepted && !last) {
@@ -118,7 +119,7 @@ export class SnapshotReceiver {
       return await this.#onChunk(this.from, message, chunk.offset, chunk.bytes, chunk.last);
     } catch (error) {
       const why = messageOf(error);
-      const text = `a chunk of the snapshot from peer ${this.from} could not be kept: ${why}`;
+      const text = `a chunk of the snapshot from peer ${this.from} could not be stored: ${why}`;
       this.#context.log.say("warn", `snapshot from ${this.from}`, text, { peer: this.from });
       return { offset: chunk.offset, accepted: false };
     }

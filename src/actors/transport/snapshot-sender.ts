@@ -19,15 +19,15 @@ export interface SnapshotPart {
   readonly last: boolean;
 }
 
-/** Rejects when the snapshot is not there any more: the transfer is then given up. */
+/** Rejects if the snapshot is gone, which aborts the transfer. */
 export type ReadSnapshotPart = (offset: number) => Promise<SnapshotPart>;
 
 /** Why a transfer ended early. */
 class TransferEnded extends Error {}
 
 /**
- * Moves one snapshot. Resolves with whether the peer has it whole and verified; never rejects for what peer or
- * network do. Aborting resolves it with false.
+ * Sends one snapshot. Resolves with whether the peer has received and verified all of it. Peer failures, network
+ * failures and an abort resolve it with false.
  */
 export async function sendSnapshot(
   peer: NodeId,
@@ -63,11 +63,11 @@ class Transfer {
   readonly #context: LinkContext;
   readonly #reader: FrameReader;
   readonly #signal: AbortSignal;
-  /** Rejects when the connection ends, before or after it is asked. */
+  /** Rejects when the connection ends, whether or not it is being awaited. */
   readonly #ended: Promise<never>;
   #end: (reason: string) => void = () => undefined;
   #onAck: (ack: SnapshotAck) => void = () => undefined;
-  readonly #onAbort = (): void => this.#end("given up");
+  readonly #onAbort = (): void => this.#end("aborted");
 
   constructor(socket: Socket, context: LinkContext, signal: AbortSignal) {
     this.#socket = socket;
@@ -77,7 +77,7 @@ class Transfer {
     this.#ended = new Promise((_, reject) => {
       this.#end = (reason) => reject(new TransferEnded(reason));
     });
-    // Nobody may be waiting when it ends.
+    // Avoids an unhandled rejection if it ends while nothing awaits it.
     this.#ended.catch(() => undefined);
     socket.on("error", (error) => this.#end(error.message));
     socket.on("close", () => this.#end("the peer closed the connection"));
@@ -97,7 +97,7 @@ class Transfer {
       });
       for (const frame of encodeSnapshotChunk({ offset, bytes, last }, frameBytesMax)) this.#socket.write(frame);
       const ack = await this.#within(last ? snapshotFinishMs : snapshotStallMs, answered);
-      if (!ack.accepted) throw new TransferEnded(`the peer refused it at byte ${offset}`);
+      if (!ack.accepted) throw new TransferEnded(`the peer rejected it at byte ${offset}`);
       if (last) return;
       if (ack.offset <= offset) throw new TransferEnded(`the peer makes no progress at byte ${offset}`);
       offset = ack.offset;

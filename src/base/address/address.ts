@@ -1,17 +1,17 @@
 /**
  * @module
- * Addresses as operators, configurations and peers write them: `host:port`, with brackets around an IPv6 host.
+ * Parses and formats addresses: `host:port`, with brackets around an IPv6 host.
  */
 
 export interface Address {
-  /** A name, resolved anew for each connection, or an IP address without brackets. */
+  /** A name, resolved again for each connection, or an IP address without brackets. */
   readonly host: string;
   readonly port: number;
 }
 
 const pattern = /^(?:\[([0-9A-Fa-f:.]{2,45}(?:%[A-Za-z0-9]{1,15})?)\]|([A-Za-z0-9._-]{1,253})):(\d{1,5})$/;
 
-/** Null when it is not `host:port` with a port from 0 to 65535; 0 is any port, for listening. */
+/** Null unless the text is `host:port` with a port from 0 to 65535. For listening, 0 means any free port. */
 export function parseAddress(text: string): Address | null {
   const match = pattern.exec(text);
   const host = match?.[1] ?? match?.[2];
@@ -19,7 +19,7 @@ export function parseAddress(text: string): Address | null {
   return host === undefined || !(port <= 65_535) ? null : { host, port };
 }
 
-/** As `parseAddress`, and null for what cannot be dialled: port 0. */
+/** Like `parseAddress`, but also null for port 0, which cannot be dialled. */
 export function parseDialledAddress(text: string): Address | null {
   const address = parseAddress(text);
   return address === null || address.port === 0 ? null : address;
@@ -46,7 +46,7 @@ export function isUnspecified(host: string): boolean {
   return host === "0.0.0.0" || /^[0:]+$/.test(host);
 }
 
-/** Where this machine itself reaches what listens there. */
+/** The address at which this machine reaches its own listener. */
 export function reachableHere({ host, port }: Address): Address {
   if (!isUnspecified(host)) return { host, port };
   return { host: host.includes(":") ? "::1" : "127.0.0.1", port };

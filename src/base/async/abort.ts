@@ -1,12 +1,13 @@
 /**
  * @module
- * AbortSignals that programs give to many calls: one listener for each signal, however many calls wait for it, and none
- * once they have ended.
+ * Shares one listener per AbortSignal among all calls that wait for it, and removes it when the last call ends.
  */
 
 const waiting = new WeakMap<AbortSignal, Set<() => void>>();
 
-/** Calls `ended` once when the signal fires, at once when it has. Gives what takes the wish back. */
+/**
+ * Calls `onAborted` once when the signal fires, or immediately if it already has. Returns a function that unsubscribes.
+ */
 export function onAbort(signal: AbortSignal | null | undefined, ended: () => void): () => void {
   if (signal === undefined || signal === null) return () => undefined;
   if (signal.aborted) {
@@ -14,7 +15,7 @@ export function onAbort(signal: AbortSignal | null | undefined, ended: () => voi
     return () => undefined;
   }
   const callbacks = waiting.get(signal) ?? listen(signal);
-  // One of its own, so that the same function may wait twice.
+  // A wrapper, so that the same function can be registered twice.
   const callback = (): void => ended();
   callbacks.add(callback);
   return () => {
@@ -37,14 +38,14 @@ function fire(this: AbortSignal): void {
   for (const callback of [...callbacks]) callback();
 }
 
-/** A signal that fires with the first of others, for as long as it is needed. */
+/** A signal that fires when the first of several others does, until it is released. */
 export interface JoinedSignal {
   readonly signal: AbortSignal;
-  /** Called when nobody needs it any more. */
+  /** Removes the listeners from the source signals. */
   release(): void;
 }
 
-/** As AbortSignal.any, which leaves something behind at signals that live longer. */
+/** Like AbortSignal.any, but leaks nothing on long-lived source signals once it is released. */
 export function joinSignals(signals: readonly (AbortSignal | null | undefined)[]): JoinedSignal {
   const joined = new AbortController();
   const undo = signals.map((signal) => onAbort(signal, () => joined.abort(signal?.reason)));
@@ -56,7 +57,7 @@ export function joinSignals(signals: readonly (AbortSignal | null | undefined)[]
   };
 }
 
-/** Whether this is the listener that calls of the client share. */
+/** Whether this is the listener that all client calls share. */
 export function isShared(listener: unknown): boolean {
   return listener === fire;
 }

@@ -11,7 +11,7 @@ export class ByteBudget {
     this.#bytesMax = bytesMax;
   }
 
-  /** False, and nothing is taken, when there is no room. */
+  /** Returns false, and reserves nothing, if the bytes do not fit. */
   take(bytes: number): boolean {
     if (this.#bytes + bytes > this.#bytesMax) return false;
     this.#bytes += bytes;

@@ -1,9 +1,9 @@
 /**
  * @module
- * Keeps a thread from being terminated within a call that has to finish.
+ * Keeps a thread from being terminated inside a call that must finish.
  *
- * The thread holds its latch for such a call. Whoever terminates the thread closes the latch first, and waits until it is
- * not held. A thread that comes to a closed latch stands still there until it is terminated.
+ * The thread holds its latch during such a call. The terminating thread first closes the latch, and waits until it is
+ * released. A thread that reaches a closed latch blocks there until it is terminated.
  */
 
 const held = 1;
@@ -13,13 +13,13 @@ export class TerminationLatch {
   readonly memory: SharedArrayBuffer;
   readonly #cell: Int32Array;
 
-  /** Both threads make one on the same `memory`. */
+  /** Both threads create a latch on the same `memory`. */
   constructor(memory: SharedArrayBuffer = new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT)) {
     this.memory = memory;
     this.#cell = new Int32Array(memory);
   }
 
-  /** `call` is short, synchronous, and does not hold the latch again. */
+  /** `call` must be short and synchronous, and must not take the latch again. */
   hold<Result>(call: () => Result): Result {
     while (Atomics.compareExchange(this.#cell, 0, 0, held) !== 0) Atomics.wait(this.#cell, 0, closed);
     try {
@@ -30,7 +30,10 @@ export class TerminationLatch {
     }
   }
 
-  /** For good. True when the thread may be terminated. While it is not, this blocks for at most `waitMsMax`. */
+  /**
+   * Closes the latch permanently, and blocks for at most `waitMsMax` while it is held. Returns whether the thread may
+   * be terminated.
+   */
   close(waitMsMax = 0): boolean {
     Atomics.or(this.#cell, 0, closed);
     Atomics.wait(this.#cell, 0, closed | held, waitMsMax);
@@ -38,15 +41,15 @@ export class TerminationLatch {
   }
 }
 
-/** None on a thread that nobody terminates. */
+/** Null on a thread that is never terminated. */
 let ownLatch: TerminationLatch | null = null;
 
-/** Called once, as a thread begins. */
+/** Call it once, when a thread starts. */
 export function adoptLatch(latch: TerminationLatch): void {
   ownLatch = latch;
 }
 
-/** As `hold`, with the latch of this thread. */
+/** Runs `call` while holding this thread's latch, if it has one. */
 export function uninterrupted<Result>(call: () => Result): Result {
   return ownLatch === null ? call() : ownLatch.hold(call);
 }

@@ -1,22 +1,22 @@
 /**
  * @module
- * Long work on a thread that others wait for, cut into slices.
+ * Splits long work into time slices, so that it does not block the thread.
  */
 
 import { setImmediate } from "node:timers/promises";
 
-/** So long others wait at most, in milliseconds. */
+/** The longest that other work waits, in milliseconds. */
 const sliceMs = 2;
 
 export class Slice {
   #beganAtMs = performance.now();
 
-  /** Whether it is the others' turn. */
+  /** Whether the slice is used up, and the caller should yield. */
   get isOver(): boolean {
     return performance.now() - this.#beganAtMs >= sliceMs;
   }
 
-  /** Lets the event loop go round once. */
+  /** Yields for one event-loop iteration, and starts a new slice. */
   async next(): Promise<void> {
     await setImmediate();
     this.#beganAtMs = performance.now();

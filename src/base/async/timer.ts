@@ -1,6 +1,6 @@
 /**
  * @module
- * Timers on any platform, and whether a program may end while they run. Only Node's timers know that difference.
+ * Portable timers, and control over whether they keep the process alive. Only Node's timers make that distinction.
  */
 
 import { onAbort } from "./abort.ts";
@@ -10,7 +10,7 @@ export type Timer = ReturnType<typeof setTimeout>;
 /** The longest that a timer can wait, in milliseconds. */
 export const timerMsMax: number = 2 ** 31 - 1;
 
-/** A timer that keeps no program running. */
+/** Starts a timer that does not keep the process alive. */
 export function startBackgroundTimer(fired: () => void, ms: number): Timer {
   const timer = setTimeout(fired, ms);
   if (typeof timer === "object" && "unref" in timer) timer.unref();
@@ -42,7 +42,7 @@ export function sleep(ms: number, signal?: AbortSignal, { background, until }: S
   });
 }
 
-/** Keeps the program running until what it gives is called, although only background work may be left. */
+/** Keeps the process alive until the returned function is called, even if only background work remains. */
 export function holdProgram(): () => void {
   const timer = setInterval(() => undefined, timerMsMax);
   return () => clearInterval(timer);

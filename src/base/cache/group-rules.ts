@@ -3,12 +3,12 @@
  * Valid names and origin URLs of cache groups. Each URL has one canonical form, so that a prefix decides what is allowed.
  */
 
-/** What a server may undo before it looks for a file: it would lead out of what is allowed. */
+/** Escaped dots and slashes. A server may decode them, which could lead outside the allowed prefix. */
 const hiddenWay = /%(?:2e|2f|5c)/i;
 
 /**
- * The URL as it is compared and asked: without `.` and `..`, ending in `/`. Null for what is no folder of an HTTP server:
- * another scheme, a user, a query or a fragment, or a path that hides dots and slashes.
+ * The normalized URL: without `.` and `..`, ending in `/`. Null unless it is an HTTP directory URL without credentials,
+ * query, fragment, or escaped dots and slashes.
  */
 export function originUrl(text: string): string | null {
   const url = URL.canParse(text) ? new URL(text) : undefined;
@@ -18,7 +18,7 @@ export function originUrl(text: string): string | null {
   return isFolder && isPlain ? url.href : null;
 }
 
-/** Both as `originUrl` gives them. */
+/** Both arguments must be normalized by `originUrl`. */
 export function isAllowedOrigin(url: string, allowed: readonly string[]): boolean {
   return allowed.some((prefix) => url.startsWith(prefix));
 }

@@ -1,23 +1,26 @@
 /**
  * @module
- * What a cache keeps in memory: bounded in bytes of keys and values, the least recently used go first.
+ * A cache's memory: an LRU map, bounded by the bytes of its keys and values.
  *
- * lru-cache keeps order and sizes. Its own `fetch` is not used: there, the first caller's signal ends the load for all who
- * wait for it.
+ * lru-cache tracks order and sizes. Its `fetch` is not used, because there the first caller's signal cancels the load
+ * for all waiters.
  */
 
 import { LRUCache } from "lru-cache";
 
-/** Each entry costs some hundred bytes that do not count as key or value: so many bytes of the bound allow one entry. */
+/**
+ * Each entry has a few hundred bytes of uncounted overhead, so the cache allows one entry per this many bytes of its
+ * limit.
+ */
 const bytesPerEntryMin = 128;
-/** So many entries are kept even under the smallest bound. */
+/** The number of entries allowed even under the smallest limit. */
 const entriesFloor = 1024;
 
 export class KeptValues<Kept extends object> {
   readonly #entries: LRUCache<string, Kept>;
   readonly #entriesMax: number;
 
-  /** `onEvicted` is called for each entry that goes to make room. */
+  /** `onEvicted` is called for each entry that is evicted to free memory. */
   constructor(bytesMax: number, onEvicted: () => void) {
     this.#entriesMax = Math.max(entriesFloor, Math.floor(bytesMax / bytesPerEntryMin));
     this.#entries = new LRUCache({
@@ -28,7 +31,7 @@ export class KeptValues<Kept extends object> {
     });
   }
 
-  /** Of keys and values. */
+  /** The size of all keys and values. */
   get bytes(): number {
     return this.#entries.calculatedSize;
   }
@@ -37,12 +40,15 @@ export class KeptValues<Kept extends object> {
     return this.#entries.size;
   }
 
-  /** Counts as a use. */
+  /** Marks the entry as recently used. */
   get(key: string): Kept | undefined {
     return this.#entries.get(key);
   }
 
-  /** `bytes`: of key and value together, from 1. What exceeds the bound is not kept, and what was there under the key goes. */
+  /**
+   * `bytes` is the size of key and value, at least 1. An entry above the limit is not cached, and removes the key's old
+   * entry.
+   */
   set(key: string, kept: Kept, bytes: number): void {
     this.#entries.set(key, kept, { size: bytes });
     if (this.#entries.size > this.#entriesMax) this.#entries.pop();

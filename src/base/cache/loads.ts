@@ -1,11 +1,11 @@
 /**
  * @module
- * One load at a time for each key, however many wait for it. Each waits no longer than it wants to.
+ * Deduplicates loads: one in flight per key, however many callers wait. Each caller has its own timeout.
  */
 
 import { BalsaError } from "../errors/balsa-error.ts";
 
-/** Rejected with when a caller's time is over; the load goes on for the others. */
+/** The error for a caller that timed out. The load continues for the others. */
 export function tooLate(): BalsaError {
   return new BalsaError("TIMEOUT", "the value was not loaded in time");
 }
@@ -21,14 +21,14 @@ export class Loads<Result> {
     return this.#underWay.has(key);
   }
 
-  /** The load under way; undefined when there is none, or when it was let go. */
+  /** The load in flight; undefined if there is none, or it was detached. */
   get(key: string): Promise<Result> | undefined {
     return this.#underWay.get(key);
   }
 
   /**
-   * Begins a load; there must be none under way. `onLoaded` is given its result unless the key was let go meanwhile. Who
-   * nobody waits for may fail: that is told to nobody.
+   * Starts a load; none may be in flight for the key. `onLoaded` receives its result unless the load was detached
+   * meanwhile. A failure is ignored if no caller waits.
    */
   begin(key: string, load: () => Promise<Result>, onLoaded: (result: Result) => void): Promise<Result> {
     const loading = load().then(
@@ -46,7 +46,7 @@ export class Loads<Result> {
     return loading;
   }
 
-  /** What is being loaded may be old: those who wait get it, and nobody else does. */
+  /** Detaches a load whose result may be stale: its current waiters receive it, but later callers do not. */
   letGo(key: string): void {
     this.#underWay.delete(key);
   }

@@ -1,12 +1,13 @@
 /**
  * @module
- * Who owns a key: rendezvous hashing (Thaler and Ravishankar, "A Name-Based Mapping Scheme for Rendezvous"). Each member's
- * id is hashed together with the key, and the highest owns it. So a member that goes or comes moves only its own share.
+ * Assigns each key an owner by rendezvous hashing (Thaler and Ravishankar, "A Name-Based Mapping Scheme for
+ * Rendezvous"). Each member's id is hashed with the key, and the highest hash wins. So adding or removing a member
+ * moves only its own share.
  *
- * Nodes agree as long as they know the same members; where they do not, a key is loaded once more.
+ * Nodes agree as long as they know the same members. If they do not, a key is loaded once more.
  */
 
-/** Undefined when there is nobody. The order of `members` does not matter. */
+/** Undefined if there are no members. Their order does not matter. */
 export function ownerOf<Member extends { readonly id: string }>(
   key: string,
   members: readonly Member[],
@@ -30,7 +31,7 @@ function hashOf(text: string, seed: number): number {
   return hash;
 }
 
-/** The last step of MurmurHash3: every bit of the hash counts in every bit of the result. */
+/** The finalizer of MurmurHash3: every input bit affects every output bit. */
 function mixed(hash: number): number {
   let bits = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
   bits = Math.imul(bits ^ (bits >>> 13), 0xc2b2ae35);

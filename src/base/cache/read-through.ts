@@ -1,29 +1,29 @@
 /**
  * @module
- * A cache that fills itself: what it does not keep it loads, once at a time for each key.
+ * A read-through cache, with one load per key at a time.
  */
 
 import { KeptValues } from "./kept-values.ts";
 import { Loads, within } from "./loads.ts";
 
 export interface CacheBounds {
-  /** Of keys and values; a larger value is given and not kept. */
+  /** The limit for keys and values. A larger value is returned but not cached. */
   readonly bytesMax: number;
-  /** How long a value is fresh; infinite: until it is forgotten. */
+  /** How long a value is fresh; if infinite, until it is invalidated. */
   readonly ttlMs: number;
-  /** How long after that it may still be given, while it is loaded anew. */
+  /** How long an expired value may still be served while it is reloaded. */
   readonly staleMs: number;
-  /** How long it is remembered that a key is not there, at most: never longer than a value would be. */
+  /** How long the absence of a key is cached, at most `ttlMs`. */
   readonly missingMs: number;
 }
 
-/** What a load found. */
+/** The result of a load. */
 export interface Loaded<Value> {
-  /** Null: there is no such key. */
+  /** Null if the key does not exist. */
   readonly value: Value | null;
-  /** Of the value. */
+  /** The size of the value. */
   readonly bytes: number;
-  /** How long it may be kept, where that is less than the cache would; 0: not at all. */
+  /** How long it may be cached, if less than the cache's TTL; 0: not at all. */
   readonly keepMs?: number;
   /** How long it may be served after that, if less than the cache allows. Default: 0 with a `keepMs`, else no limit. */
   readonly staleMs?: number;
@@ -36,17 +36,17 @@ export type Load<Value> = () => Promise<Loaded<Value>>;
 /** A value in memory. */
 export interface Kept<Value> {
   readonly value: Value | null;
-  /** From then on it is to be loaded anew; of the cache's clock. */
+  /** The time, on the cache's clock, from which it must be reloaded. */
   readonly freshUntilMs: number;
-  /** From then on it is not given any more. */
+  /** The time from which it is no longer served. */
   readonly usableUntilMs: number;
 }
 
-/** Counted up as it happens; the caller's, who may go on with it in another cache. */
+/** Counters that the caller owns, so that they can carry over to another cache. */
 export interface CacheTally {
-  /** Entries that went to make room. */
+  /** Entries evicted to free memory. */
   evictions: number;
-  /** Callers that waited for a load that another had begun. */
+  /** Callers that waited for another caller's load. */
   deduplicatedLoads: number;
 }
 
@@ -76,7 +76,7 @@ export class ReadThrough<Value> {
     this.#kept = new KeptValues(bounds.bytesMax, () => tally.evictions++);
   }
 
-  /** Of keys and values in memory. */
+  /** The size of the cached keys and values. */
   get bytes(): number {
     return this.#kept.bytes;
   }
@@ -85,19 +85,21 @@ export class ReadThrough<Value> {
     return this.#kept.entries;
   }
 
-  /** What is in memory and may be given; undefined: it has to be loaded. */
+  /** The cached entry if it may be served; undefined if the key must be loaded. */
   peek(key: string): Kept<Value> | undefined {
     const kept = this.#kept.get(key);
     return kept !== undefined && this.#nowMs() < kept.usableUntilMs ? kept : undefined;
   }
 
-  /** Whether the value, though it may be given, is to be loaded anew, and nobody does. */
+  /** Whether the entry is stale but still usable, and no reload is in flight. */
   isDue(key: string, { freshUntilMs, usableUntilMs }: Kept<Value>): boolean {
-    // Most values are never given past their time, and cost no look at the clock here.
+    // Most entries have no stale period, which saves reading the clock.
     return freshUntilMs < usableUntilMs && this.#nowMs() >= freshUntilMs && !this.#loads.has(key);
   }
 
-  /** Loads the key while others are given what is in memory. A failure is told to nobody: the next caller tries again. */
+  /**
+   * Reloads the key in the background while the cached value is served. A failure is ignored: the next caller retries.
+   */
   renew(key: string, load: Load<Value>): void {
     void this.#begin(key, load);
   }
@@ -117,7 +119,7 @@ export class ReadThrough<Value> {
     return await within(underWay === undefined ? this.#begin(key, load) : join(underWay, loadAlone), waitMs);
   }
 
-  /** From now on nothing is given that was loaded, or asked for, before. */
+  /** Invalidates the key's entry and its load in flight. */
   forget(key: string): void {
     this.#kept.delete(key);
     this.#loads.letGo(key);
@@ -128,14 +130,14 @@ export class ReadThrough<Value> {
     this.#loads.letAllGo();
   }
 
-  /** What somebody else has loaded. */
+  /** Caches a loaded value, which may come from another node. */
   keep(key: string, loaded: Loaded<Value>): void {
     const { value, bytes, keepMs = Number.POSITIVE_INFINITY } = loaded;
     const { ttlMs, staleMs, missingMs } = this.#bounds;
     const freshMs = Math.min(value === null ? missingMs : ttlMs, ttlMs, keepMs);
     if (freshMs <= 0) return this.#kept.delete(key);
     const freshUntilMs = this.#nowMs() + freshMs;
-    // What may be kept for less belongs to somebody else, who says when it is old.
+    // A value with `keepMs` has another owner, which decides when it is stale.
     const staleMsMax = loaded.staleMs ?? (keepMs === Number.POSITIVE_INFINITY ? staleMs : 0);
     const usableUntilMs = value === null ? freshUntilMs : freshUntilMs + Math.min(staleMs, staleMsMax);
     this.#kept.set(key, { value, freshUntilMs, usableUntilMs }, key.length + bytes);

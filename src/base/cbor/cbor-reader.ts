@@ -1,10 +1,10 @@
 /**
  * @module
- * Reads CBOR item by item, strictly (RFC 8949): the part of it that this project writes, and nothing else.
+ * A strict item-by-item reader for the subset of CBOR (RFC 8949) that this project writes.
  *
- * Refused: tags (so bignums and every extension too), indefinite lengths, `undefined` and other simple values,
- * half and single floats, and heads with a 64-bit argument. The encoder writes whole numbers from 2^32 on as
- * double floats, which hold them exactly up to 2^53; cbor-x would give 64-bit ones as bigint.
+ * It rejects tags (including bignums and all extensions), indefinite lengths, `undefined` and other simple values, half
+ * and single floats, and heads with a 64-bit argument. The encoder writes integers from 2^32 on as doubles, which are
+ * exact up to 2^53, because cbor-x would decode 64-bit integers as bigint.
  */
 
 import { CodecError } from "./codec-error.ts";
@@ -13,19 +13,19 @@ import { readFloat64 } from "./float64.ts";
 /** Major types of RFC 8949 §3.1. */
 export const majorTypes = { unsigned: 0, negative: 1, bytes: 2, text: 3, array: 4, map: 5, tag: 6, simple: 7 } as const;
 
-/** Arguments of the simple values and the float that are read. */
+/** The arguments of the supported simple values and of the double. */
 export const simpleValues = { false: 20, true: 21, null: 22, float64: 27 } as const;
 
 /**
- * A position in bytes. Every `read` either gives a whole item of the kind asked for, or throws `CodecError`. A `try` is
- * for those who name the item themselves when it is of another kind; it throws like `read` for anything else.
+ * A cursor over bytes. Each `read` method returns a complete item of the requested type or throws `CodecError`. The
+ * `try` methods let the caller report a wrong type itself, and throw like `read` for any other error.
  */
 export class CborReader {
   readonly bytes: Uint8Array;
   offset: number;
-  /** Of the head read last. */
+  /** The major type of the last head read. */
   major: number;
-  /** Of the head read last: the number, the length in bytes or items, or the simple value. */
+  /** The argument of the last head read: the number, the length in bytes or items, or the simple value. */
   argument: number;
   readonly #end: number;
 
@@ -41,7 +41,7 @@ export class CborReader {
     return this.#end - this.offset;
   }
 
-  /** Reads one head into `major` and `argument`; of a string or list, its content comes next. */
+  /** Reads one head into `major` and `argument`. The content of a string or array follows it. */
   readHead(): void {
     const start = this.offset;
     const initial = this.bytes[start];
@@ -81,7 +81,7 @@ export class CborReader {
     this.argument = additional;
   }
 
-  /** A list's length in items. There are at least so many bytes left. */
+  /** Reads an array's length in items, and checks that at least that many bytes remain. */
   readArrayLength(): number {
     const start = this.offset;
     const length = this.tryArrayLength();
@@ -89,7 +89,7 @@ export class CborReader {
     return length;
   }
 
-  /** As `readArrayLength`; -1 when the item is not a list. */
+  /** Like `readArrayLength`, but returns -1 if the item is not an array. */
   tryArrayLength(): number {
     const start = this.offset;
     this.readHead();
@@ -98,7 +98,7 @@ export class CborReader {
     return this.argument;
   }
 
-  /** A whole number from 0 to 2^53 - 1, also when it was written as a double float. */
+  /** Reads an integer from 0 to 2^53 - 1, even if it was written as a double. */
   readWhole(): number {
     const start = this.offset;
     const value = this.tryWhole();
@@ -106,7 +106,7 @@ export class CborReader {
     return value;
   }
 
-  /** As `readWhole`; -1 when the item is anything else. */
+  /** Like `readUint`, but returns -1 for any other item. */
   tryWhole(): number {
     const initial = this.bytes[this.offset];
     if (initial !== undefined && initial < 24) {
@@ -122,7 +122,7 @@ export class CborReader {
     return -1;
   }
 
-  /** A view of the bytes; it keeps all of them alive. */
+  /** Returns a view, which keeps the entire input alive. */
   readBytes(): Uint8Array {
     const start = this.offset;
     const content = this.tryBytes();
@@ -130,7 +130,7 @@ export class CborReader {
     return content;
   }
 
-  /** As `readBytes`; null when the item is not a byte string. */
+  /** Like `readBytes`, but returns null if the item is not a byte string. */
   tryBytes(): Uint8Array | null {
     const start = this.offset;
     this.readHead();
@@ -138,17 +138,17 @@ export class CborReader {
     return this.bytes.subarray(this.#skip("a byte string", start), this.offset);
   }
 
-  /** Whether the head read last is of this simple value. */
+  /** Whether the last head read is this simple value. */
   isSimple(value: number): boolean {
     return this.major === majorTypes.simple && this.argument === value;
   }
 
-  /** Steps over the content of the byte or text string whose head was read; gives where it began. */
+  /** Skips the content of the byte or text string whose head was just read, and returns the content's offset. */
   skipString(start: number): number {
     return this.#skip("a string", start);
   }
 
-  /** Nothing may follow. */
+  /** Throws if any bytes remain. */
   readEnd(): void {
     if (this.remaining !== 0) throw new CodecError("bytes after the end", this.offset);
   }

@@ -1,7 +1,7 @@
 /**
  * @module
- * Writes CBOR item by item (RFC 8949), with the same bytes as `encode`. It is for the few forms that are written all the
- * time. A general encoder would look at every value to find out what it is.
+ * Writes CBOR item by item (RFC 8949), with the same bytes as `encode`. It serves the few formats on the hot path,
+ * where a general encoder would have to inspect the type of every value.
  */
 
 import { assert } from "../errors/assert.ts";
@@ -10,19 +10,19 @@ import { writeFloat64 } from "./float64.ts";
 
 const simpleHead = majorTypes.simple << 5;
 
-/** Bytes of the head of an item with that argument, below 2^32. */
+/** The size of an item's head for an argument below 2^32. */
 export function headBytes(argument: number): number {
   if (argument < 24) return 1;
   if (argument < 0x100) return 2;
   return argument < 0x1_0000 ? 3 : 5;
 }
 
-/** Bytes of a whole number from 0 to 2^53 - 1; from 2^32 on it is a double float. */
+/** The encoded size of an integer from 0 to 2^53 - 1. From 2^32 on it is a double. */
 export function wholeBytes(value: number): number {
   return value < 0x1_0000_0000 ? headBytes(value) : 9;
 }
 
-/** A position in bytes, which grow when they turn out too short. */
+/** A cursor over a buffer that grows as needed. */
 export class CborWriter {
   #bytes: Uint8Array<ArrayBuffer>;
   #offset: number;
@@ -34,25 +34,25 @@ export class CborWriter {
     this.#end = byteLength;
   }
 
-  /** All bytes, for one that was made exactly as long as what was written into it. */
+  /** The entire buffer. Useful only if the writer was created with the exact size of its content. */
   get bytes(): Uint8Array<ArrayBuffer> {
     return this.#bytes;
   }
 
-  /** A copy of what was written, in bytes that share a larger buffer with others: cheap, and never to be transferred. */
+  /** Copies the content into a pooled buffer: cheap, but never to be transferred. */
   copyPooled(): Uint8Array {
     const own = Buffer.allocUnsafe(this.#offset);
     own.set(this.#bytes.subarray(0, this.#offset));
     return own;
   }
 
-  /** Leaves the next bytes as they are: zero, or what was there before `rewind`. */
+  /** Leaves the next bytes unchanged: zero, or their content from before `rewind`. */
   skip(byteLength: number): void {
     this.#reserve(byteLength);
     this.#offset += byteLength;
   }
 
-  /** Begins anew in the same bytes. */
+  /** Starts again at the beginning of the same buffer. */
   rewind(): void {
     this.#offset = 0;
   }
@@ -61,7 +61,7 @@ export class CborWriter {
     this.#writeHead(majorTypes.array, length);
   }
 
-  /** A whole number from 0 to 2^53 - 1; another would be read back as something else, or never. */
+  /** Writes an integer from 0 to 2^53 - 1. Any other number could not be read back correctly. */
   writeWhole(value: number): void {
     if (value >>> 0 === value) {
       this.#writeHead(majorTypes.unsigned, value);
@@ -117,7 +117,7 @@ export class CborWriter {
     }
   }
 
-  /** Makes room for so many bytes more. */
+  /** Ensures capacity for `byteLength` more bytes. */
   #reserve(byteLength: number): void {
     const needed = this.#offset + byteLength;
     if (needed <= this.#end) return;

@@ -1,13 +1,15 @@
 /**
  * @module
- * How bytes that came from elsewhere are refused.
+ * The error for malformed external bytes.
  */
 
-/** Bytes, or a value decoded from them, are not what this version writes. Expected of strangers: never a bug here. */
+/**
+ * Bytes, or a value decoded from them, are not what this version writes. Expected for untrusted input, and not a bug.
+ */
 export class CodecError extends Error {
-  /** What was met, in words that may be logged: it never repeats foreign bytes. */
+  /** A description that is safe to log: it never includes the input. */
   readonly what: string;
-  /** Where in the bytes that were given, from 0; of a shape found wrong after decoding, 0. */
+  /** The offset in the input, from 0. It is 0 for a wrong shape found after decoding. */
   readonly offset: number;
 
   constructor(what: string, offset: number) {

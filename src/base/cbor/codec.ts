@@ -1,9 +1,9 @@
 /**
  * @module
- * CBOR: the one place where bytes are made, for threads, peers and disk.
+ * CBOR encoding for threads, peers and disk.
  *
- * cbor-x encodes into a buffer that it shares between calls. A view of it would show the receiver other messages, and a
- * transfer would empty them. So `encode` always gives a copy in a buffer of its own, which may be transferred.
+ * cbor-x encodes into a buffer that it shares between calls. A view of it would expose other messages to the receiver,
+ * and a transfer would detach them. So `encode` always returns a copy in its own buffer, which may be transferred.
  */
 
 import { Decoder, Encoder } from "cbor-x";
@@ -13,21 +13,21 @@ import { assertWellFormed, type CodecLimits } from "./well-formed.ts";
 
 const settings = { useRecords: false, variableMapSize: true, tagUint8Array: false, mapsAsObjects: true } as const;
 /**
- * Lets each call write where the last one did, since all of them are copied from: otherwise every few frames take a new
- * buffer. (`RESET_BUFFER_MODE` of cbor-x, which its types leave out.)
+ * Makes each call reuse the same buffer, which is safe because every result is copied. Otherwise a new buffer is
+ * allocated every few frames. (This is cbor-x's `RESET_BUFFER_MODE`, which its types omit.)
  */
 const resetBufferMode = 1024;
 const encoder = new Encoder(settings) as unknown as { encode(value: unknown, mode: number): Buffer };
 const decoder = new Decoder(settings);
 
-/** Encodes plain data into exactly its own buffer, which may be transferred to another thread. */
+/** Encodes plain data into its own exact-size buffer, which may be transferred to another thread. */
 export function encode(value: unknown): Uint8Array<ArrayBuffer> {
   return new Uint8Array(encoder.encode(value, resetBufferMode));
 }
 
 /**
- * Encodes plain data into bytes that share a larger buffer with others: cheap, and never to be transferred. The first
- * `prefixBytes` of them are not zeroed: the caller writes every one.
+ * Encodes plain data into a pooled buffer: cheap, but never to be transferred. The first `prefixBytes` bytes are not
+ * zeroed, so the caller must write all of them.
  */
 export function encodePooled(value: unknown, prefixBytes = 0): Buffer<ArrayBuffer> {
   const shared = encoder.encode(value, resetBufferMode);
@@ -39,7 +39,7 @@ export function encodePooled(value: unknown, prefixBytes = 0): Buffer<ArrayBuffe
 /** Up to this size, a string is cheaper to make, post and collect than an ArrayBuffer. */
 const postedAsStringBytesMax = 2048;
 
-/** CBOR on its way to another thread: few bytes as a string of one character each, more in a buffer to be transferred. */
+/** CBOR for `postMessage`: a latin1 string if small, otherwise a transferable buffer. */
 export type Posted = string | Uint8Array<ArrayBuffer>;
 
 export function encodePosted(value: unknown): Posted {
@@ -47,13 +47,13 @@ export function encodePosted(value: unknown): Posted {
   return shared.length <= postedAsStringBytesMax ? shared.toString("latin1") : new Uint8Array(shared);
 }
 
-/** As `decode`. Byte strings in the result may share a larger buffer with others. */
+/** Like `decode`. Byte strings in the result may be views of a pooled buffer. */
 export function decodePosted(posted: Posted): unknown {
   return decode(typeof posted === "string" ? Buffer.from(posted, "latin1") : posted);
 }
 
 /**
- * Encodes plain data behind `prefixBytes` bytes that the caller fills in: a frame without a second copy.
+ * Encodes plain data after `prefixBytes` bytes that the caller fills in, which builds a frame without a second copy.
  */
 export function encodeBehind(prefixBytes: number, value: unknown): Uint8Array<ArrayBuffer> {
   const shared = encoder.encode(value, resetBufferMode);
@@ -63,21 +63,21 @@ export function encodeBehind(prefixBytes: number, value: unknown): Uint8Array<Ar
 }
 
 /**
- * Decodes what this process encoded itself. Byte strings in the result are views of `bytes`, plain `Uint8Array`s
- * also when `bytes` are a `Buffer`; whole numbers up to 2^53 and negative ones come back exactly.
+ * Decodes bytes that this process encoded. Byte strings in the result are views of `bytes`, and plain `Uint8Array`s
+ * even if `bytes` is a `Buffer`. Integers up to 2^53, and negative ones, are exact.
  *
- * For anything that came from a socket or a disk use `decodeUntrusted`.
+ * Use `decodeUntrusted` for anything from a socket or a disk.
  */
 export function decode(bytes: Uint8Array): unknown {
   return decoder.decode(asPlain(bytes));
 }
 
 /**
- * Decodes what somebody else encoded: its structure is looked at once before anything is built. Byte strings in
- * the result are views of `bytes`. What the value means is for the caller's parser.
+ * Decodes untrusted bytes, validating their structure before anything is built. Byte strings in the result are views of
+ * `bytes`. The caller must still validate the value.
  *
- * Throws `CodecError` and nothing else. Text that is not UTF-8 comes with U+FFFD in it; of a key that a map has
- * twice, the last counts; a key `__proto__` comes as `__proto_`.
+ * Throws only `CodecError`. Invalid UTF-8 decodes to U+FFFD, the last of duplicate map keys wins, and a key `__proto__`
+ * becomes `__proto_`.
  */
 export function decodeUntrusted(bytes: Uint8Array, limits: CodecLimits): unknown {
   assertWellFormed(bytes, limits);
@@ -88,7 +88,9 @@ export function decodeUntrusted(bytes: Uint8Array, limits: CodecLimits): unknown
   }
 }
 
-/** The same bytes, no `Buffer`: byte strings decoded from them, by cbor-x and by `subarray`, are of the class of their source. */
+/**
+ * The same bytes as a plain `Uint8Array`. Byte strings from cbor-x and from `subarray` have the class of their source.
+ */
 export function asPlain(bytes: Uint8Array): Uint8Array {
   return Buffer.isBuffer(bytes) ? new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length) : bytes;
 }

@@ -1,6 +1,6 @@
 /**
  * @module
- * Double floats in bytes, big-endian, at any offset and without a view of its own for each.
+ * Reads and writes big-endian doubles at any offset, without creating a `DataView` for each.
  */
 
 const view = new DataView(new ArrayBuffer(8));

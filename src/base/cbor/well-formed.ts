@@ -1,19 +1,19 @@
 /**
  * @module
- * Checks the structure of foreign CBOR before it is decoded. cbor-x alone would accept bignums that block the thread for
- * seconds, tags that build objects and cycles, and any depth.
+ * Checks the structure of untrusted CBOR before it is decoded. cbor-x alone would accept bignums that block the thread
+ * for seconds, tags that build objects and cycles, and any depth.
  */
 
 import { CborReader, majorTypes } from "./cbor-reader.ts";
 import { CodecError } from "./codec-error.ts";
 
-/** What a decoder may be made to build. The length of the bytes is bounded by whoever received them. */
+/** Limits on what a decoder may build. The receiver of the bytes limits their length. */
 export interface CodecLimits {
-  /** Lists and maps within each other. */
+  /** The nesting depth of arrays and maps. */
   readonly depthMax: number;
-  /** Items of all lists and maps together, the outermost value included; a map's entry is two. */
+  /** The items in all arrays and maps, including the outermost value. A map entry counts as two. */
   readonly itemsMax: number;
-  /** Of one text string. */
+  /** The size of one text string. */
   readonly textBytesMax: number;
 }
 
@@ -23,7 +23,7 @@ export const defaultCodecLimits: CodecLimits = { depthMax: 16, itemsMax: 65_536,
 /** Throws `CodecError` unless `bytes` are exactly one value within `limits`, of the CBOR that `encode` writes. */
 export function assertWellFormed(bytes: Uint8Array, limits: CodecLimits): void {
   const reader = new CborReader(bytes);
-  // What is still to come at each depth, in items; of a map, even counts are before a key.
+  // The items remaining at each depth. In a map, an even count means that a key is next.
   const pending: number[] = [];
   const isMap: boolean[] = [];
   let items = 1;

@@ -1,6 +1,6 @@
 /**
  * @module
- * Assertions: on in production. One that fails means that the code is wrong, and ends the node.
+ * Assertions, also enabled in production. A failed one indicates a bug, and stops the node.
  */
 
 export class AssertionError extends Error {
@@ -10,12 +10,12 @@ export class AssertionError extends Error {
   }
 }
 
-/** Ends the node unless `condition` holds; `invariant` says, positively, what must be true. */
+/** Throws, which stops the node, unless `condition` holds. `invariant` states positively what must be true. */
 export function assert(condition: boolean, invariant: string): asserts condition {
   if (!condition) throw new AssertionError(invariant);
 }
 
-/** Makes a switch over a union exhaustive: the compiler refuses a call that can be reached. */
+/** Makes a switch over a union exhaustive: the compiler rejects a reachable call. */
 export function unreachable(value: never): never {
   throw new AssertionError(`unexpected ${JSON.stringify(value)}`);
 }

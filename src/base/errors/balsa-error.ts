@@ -1,12 +1,21 @@
 /**
  * @module
- * The one error class that crosses Balsa's edges: match it by `code`, never by class or text.
+ * Balsa's error classes. Only BalsaError reaches clients: match it by `code`, never by class or message.
  */
 
 import { type ErrorCode, errorKinds, type Outcome } from "./codes.ts";
 import { removeSecretsFrom, withoutSecrets } from "./secret.ts";
 
-/** An expected refusal or an uncertain outcome, as the caller meets it. */
+/**
+ * An expected rejection, or a failure with an unknown outcome.
+ *
+ * @example
+ * try {
+ *   await client.put("owner", "me", { condition: "absent" });
+ * } catch (error) {
+ *   if ((error as BalsaError).code !== "PRECONDITION_FAILED") throw error;
+ * }
+ */
 export class BalsaError extends Error {
   readonly code: ErrorCode;
   readonly outcome: Outcome;
@@ -20,9 +29,9 @@ export class BalsaError extends Error {
 }
 
 /**
- * The environment failed this node: a disk, a corrupt record, a failed sync.
+ * A failure of the node's storage: a disk error, a corrupt record, a failed sync.
  *
- * The node that meets one stops. Whether the write that met it is on disk is unknown.
+ * The node stops. Whether the affected write is on disk is unknown.
  */
 export class StorageError extends Error {
   constructor(message: string, options?: { cause: unknown }) {
@@ -33,8 +42,8 @@ export class StorageError extends Error {
 }
 
 /**
- * What this node answered for is gone: entries that it acknowledged, whom it voted for, or the only copy here of what
- * the log no longer holds. It must not take part in its cluster as who it was.
+ * The node has lost durable state: entries that it acknowledged, its vote, or its only copy of data that the log no
+ * longer holds. It must not rejoin its cluster under the same identity.
  */
 export class LostDataError extends StorageError {
   constructor(message: string, options?: { cause: unknown }) {
@@ -51,7 +60,7 @@ export class DivergedError extends StorageError {
   }
 }
 
-/** What the operator gave cannot be started with: one line that says what and how to mend it. */
+/** An invalid configuration that prevents the start. The message is one line with the cause and the fix. */
 export class StartError extends Error {
   constructor(message: string, options?: { cause: unknown }) {
     super(withoutSecrets(message), options);

@@ -1,8 +1,8 @@
 /**
  * @module
- * What a caught value says.
+ * Inspects caught values.
  *
- * Test runners such as Jest run a program in a realm of its own: there, the errors of Node's own modules are not
+ * Test runners such as Jest run a program in a separate realm, where the errors of Node's own modules are not
  * `instanceof Error`.
  */
 
@@ -13,7 +13,7 @@ export function isError(value: unknown): value is Error {
   return errorTags.has(Object.prototype.toString.call(value));
 }
 
-/** The message of an error; of anything else that was thrown, its text. */
+/** The message of an error, or any other thrown value as a string. */
 export function messageOf(cause: unknown): string {
   return isError(cause) ? cause.message : String(cause);
 }

@@ -1,9 +1,11 @@
 /**
  * @module
- * What somebody meant who misspelt a name.
+ * Suggests the intended name for a misspelt one.
  */
 
-/** The candidate that takes the fewest edits to reach, when that is at most a third of its letters; else undefined. */
+/**
+ * The candidate with the smallest edit distance, if that is at most a third of its letters (or 1); otherwise undefined.
+ */
 export function nearest(given: string, candidates: readonly string[]): string | undefined {
   const plain = lettersOf(given);
   let best: string | undefined;
@@ -18,12 +20,12 @@ export function nearest(given: string, candidates: readonly string[]): string | 
   return best;
 }
 
-/** Dashes and capitals aside: `logLevel` and `log_level` are `log-level`. */
+/** Ignores case and all but letters, so that `logLevel` and `log_level` match `log-level`. */
 function lettersOf(name: string): string {
   return name.toLowerCase().replace(/[^a-z]/g, "");
 }
 
-/** Insertions, deletions, replacements, and swaps of two neighbours, row by row of the table (optimal string alignment). */
+/** The edit distance (optimal string alignment): insertions, deletions, replacements, and swaps of adjacent letters. */
 function editsBetween(from: string, to: string): number {
   let before: readonly number[] = [];
   let row = Array.from({ length: to.length + 1 }, (_, column) => column);

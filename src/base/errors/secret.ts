@@ -24,7 +24,7 @@ const forms: readonly (readonly [RegExp, string])[] = [
   [/(?<!\\(?:u[\da-f]{0,3})?)[\da-f]{65,}/gi, hidden],
 ];
 
-/** More than a PEM key takes. */
+/** Longer than a PEM key. */
 const examinedLengthMax = 16 * 1024;
 const encodedLengthMin = 32;
 /** A long word or path, with the lines that continue it. It is hidden if it contains random text. */
@@ -38,7 +38,7 @@ const encodedForms: readonly RegExp[] = [/[A-Za-z\d+/]{32,}/g, /[\w-]{32,}/g];
  * Replaces what may be a secret: PEM, a token, a password in a URL, or long random text in base64 or hexadecimal.
  *
  * @example
- * withoutSecrets("no node answers at http://ops:hunter2@db:8091"); // "no node answers at http://…@db:8091"
+ * withoutSecrets("cannot reach http://ops:hunter2@db:8091"); // "cannot reach http://…@db:8091"
  */
 export function withoutSecrets(text: string): string {
   if (!suspect.test(text)) return text;

@@ -1,13 +1,13 @@
 /**
  * @module
- * `JSON.parse` that says where a text is not JSON, and why.
+ * A `JSON.parse` that reports the position and cause of a syntax error.
  */
 
 import { faultInNumber, faultInString, type JsonFault, strangeCharacter, strangeWord } from "./token.ts";
 
 export type ParsedJson =
   | { readonly kind: "value"; readonly value: unknown }
-  /** `why` begins with the place, as `line 3, column 12: …`. */
+  /** `why` starts with the position, as `line 3, column 12: …`. */
   | { readonly kind: "fault"; readonly why: string };
 
 /** Never throws. */
@@ -16,7 +16,7 @@ export function parseJsonText(text: string): ParsedJson {
     return { kind: "value", value: JSON.parse(text) };
   } catch {
     const fault = findFault(text);
-    // Should the two ever disagree, the message of `JSON.parse` is not used: it quotes the text.
+    // Even if the two parsers disagree, the message of `JSON.parse` is not used: it quotes the text.
     const why = fault === undefined ? "it cannot be parsed" : `${placeOf(text, fault.at)}: ${fault.why}`;
     return { kind: "fault", why };
   }
@@ -24,7 +24,7 @@ export function parseJsonText(text: string): ParsedJson {
 
 // Finds the first position at which a text stops being JSON (RFC 8259), with a reason that says what to change.
 
-/** What may come next, white space aside. */
+/** What may come next, apart from white space. */
 type Expected = "value" | "valueOrEnd" | "name" | "nameOrEnd" | "colon" | "commaOrEnd" | "nothing";
 
 interface Opened {
@@ -34,7 +34,7 @@ interface Opened {
 
 const closing = { "{": "}", "[": "]" } as const;
 
-/** Undefined when the text is JSON. */
+/** Returns undefined if the text is valid JSON. */
 export function findFault(text: string): JsonFault | undefined {
   return new Reader(text).read();
 }
@@ -44,7 +44,7 @@ class Reader {
   readonly #open: Opened[] = [];
   #at = 0;
   #expected: Expected = "value";
-  /** Of the last comma, name or value. */
+  /** The offset of the last comma, name or value. */
   #lastAt = 0;
 
   constructor(text: string) {
@@ -102,7 +102,7 @@ class Reader {
   #takeName(character: string): JsonFault | undefined {
     if (character === '"') return this.#pass(faultInString(this.#text, this.#at), "colon");
     if (character === "}") return this.#expected === "nameOrEnd" ? this.#close() : this.#trailingComma("}");
-    if (/[\w$]/.test(character)) return this.#fault("a name stands in double quotes");
+    if (/[\w$]/.test(character)) return this.#fault("a name needs double quotes");
     return this.#fault("a name in double quotes is missing here");
   }
 
@@ -115,12 +115,12 @@ class Reader {
     }
     if (character === "]" || character === "}")
       return this.#fault(
-        `this ${character} stands where the ${closing[opened.bracket]} for a ${opened.bracket} is due`,
+        `this ${character} is where the ${closing[opened.bracket]} for a ${opened.bracket} is expected`,
       );
     return this.#fault("a comma is missing before this");
   }
 
-  /** Goes on behind a token, or gives what is wrong in it. */
+  /** Moves past a valid token, or returns its error. */
   #pass(token: JsonFault | number, next: Expected): JsonFault | undefined {
     if (typeof token !== "number") return token;
     this.#move(token - this.#at, next);
@@ -153,7 +153,7 @@ class Reader {
   }
 }
 
-/** Behind the white space that begins at `from`. */
+/** The offset after the white space that starts at `from`. */
 function endOfSpace(text: string, from: number): number {
   let at = from;
   for (;;) {
@@ -175,7 +175,7 @@ export function positionOf(text: string, at: number): { readonly line: number; r
   let [line, start] = [1, 0];
   for (let index = 0; index < at; index++) {
     const code = text.charCodeAt(index);
-    // Of a carriage return and a line feed, the second ends the line.
+    // In CR LF, the LF ends the line.
     const ends = code === lineFeed || (code === carriageReturn && text.charCodeAt(index + 1) !== lineFeed);
     if (!ends) continue;
     line++;

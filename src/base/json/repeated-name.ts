@@ -1,18 +1,18 @@
 /**
  * @module
- * Names that one object has twice, where `JSON.parse` keeps the last value and two readers could understand two things.
+ * Finds duplicate names in a JSON object. `JSON.parse` keeps the last value, but another parser may keep the first.
  */
 
 export interface JsonBounds {
-  /** Braces, brackets, commas and colons. */
+  /** The limit for braces, brackets, commas and colons. */
   readonly marksMax: number;
-  /** Of objects and lists in one another. */
+  /** The limit for the nesting of objects and arrays. */
   readonly depthMax: number;
 }
 
 export type Inspected =
   | { readonly kind: "fine" }
-  /** `at` is where the name stands for the second time. */
+  /** `at` is the offset of the second occurrence. */
   | { readonly kind: "repeated"; readonly name: string; readonly at: number }
   | { readonly kind: "tooDeep" }
   | { readonly kind: "tooMany" };
@@ -21,9 +21,9 @@ const [quote, backslash, colon, comma] = [0x22, 0x5c, 0x3a, 0x2c];
 const [braceOpen, braceClose, bracketOpen, bracketClose] = [0x7b, 0x7d, 0x5b, 0x5d];
 const unbounded: JsonBounds = { marksMax: Number.POSITIVE_INFINITY, depthMax: Number.POSITIVE_INFINITY };
 
-/** Takes time in proportion to the text, whatever it is. That a name is repeated means nothing when the text is no JSON. */
+/** Runs in linear time on any input. A reported duplicate is meaningless if the text is not valid JSON. */
 export function inspectNames(text: string, { marksMax, depthMax }: JsonBounds = unbounded): Inspected {
-  /** The names in each object that is open; null in a list. */
+  /** The names in each open object; null for an array. */
   const open: (Set<string> | null)[] = [];
   let repeated: Inspected = { kind: "fine" };
   let marks = 0;
@@ -63,7 +63,7 @@ export function inspectNames(text: string, { marksMax, depthMax }: JsonBounds = 
   return repeated;
 }
 
-/** Behind the closing quote of the string that opens at `at`; the end of the text when it has none. */
+/** The offset after the string that opens at `at`; the end of the text if the string is unterminated. */
 function endOfString(text: string, at: number): number {
   const first = text.indexOf('"', at + 1);
   if (first >= 0 && text.charCodeAt(first - 1) !== backslash) return first + 1;
@@ -86,6 +86,6 @@ function stringOf(literal: string): string {
   try {
     return String(JSON.parse(literal));
   } catch {
-    return literal; // The text is no JSON, and is refused for that.
+    return literal; // The text is not JSON, and will be rejected for that.
   }
 }

@@ -1,6 +1,6 @@
 /**
  * @module
- * Bytes as the text that a JSON document is: UTF-8, or UTF-16 as Windows programs save it.
+ * Decodes the bytes of a JSON document: UTF-8, or UTF-16 as Windows programs save it.
  */
 
 import { placeOf } from "./parse.ts";
@@ -8,7 +8,7 @@ import { placeOf } from "./parse.ts";
 export type JsonEncoding = "UTF-8" | "UTF-16";
 
 export type DecodedText =
-  /** Without its byte-order mark. */
+  /** `text` has no byte-order mark. */
   | { readonly kind: "text"; readonly text: string; readonly encoding: JsonEncoding }
   | { readonly kind: "fault"; readonly why: string };
 
@@ -25,7 +25,7 @@ export function decodeJsonText(bytes: Uint8Array): DecodedText {
   return text === null ? { kind: "fault", why: invalidUtf8(bytes) } : { kind: "text", text, encoding: "UTF-8" };
 }
 
-/** By its byte-order mark, or by the zero beside its first character, which is ASCII in all JSON. */
+/** Detects UTF-16 by its byte-order mark, or by the zero byte of the first character, which is ASCII in all JSON. */
 export function wideEncodingOf([first, second]: Uint8Array): "utf-16le" | "utf-16be" | undefined {
   if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return "utf-16le";
   if ((first === 0xfe && second === 0xff) || (first === 0 && second !== 0)) return "utf-16be";
@@ -43,14 +43,14 @@ function decodeOrNull(bytes: Uint8Array, encoding: string): string | null {
 const replacement = "\ufffd";
 const replacementBytes = 3;
 
-/** Where the first byte stands that is not UTF-8, and which it is. */
+/** A message with the position and value of the first byte that is not UTF-8. */
 function invalidUtf8(bytes: Uint8Array): string {
   const text = new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes);
   let [from, offset] = [0, 0];
   for (;;) {
     const at = text.indexOf(replacement, from);
     offset += Buffer.byteLength(text.slice(from, at));
-    // The character itself may have been written there.
+    // The text may contain a real U+FFFD.
     const isWritten = bytes[offset] === 0xef && bytes[offset + 1] === 0xbf && bytes[offset + 2] === 0xbd;
     if (at < 0 || !isWritten) {
       const byte = (bytes[offset] ?? 0).toString(16).padStart(2, "0");

@@ -1,28 +1,31 @@
 /**
  * @module
- * The smallest parts of JSON: strings, numbers and words, with what is usually written wrongly in them.
+ * Scans JSON's tokens (strings, numbers and literals), and explains common mistakes in them.
  */
 
 export interface JsonFault {
-  /** In UTF-16 units from the beginning of the text. */
+  /** The offset in UTF-16 code units. */
   readonly at: number;
   readonly why: string;
 }
 
 const [quote, backslash, space] = [0x22, 0x5c, 0x20];
-/** What may follow a backslash by itself: a text can have millions of them. */
+/** The characters of single-character escapes, as a set for speed: a text can have millions of them. */
 const escaped: ReadonlySet<number> = new Set(Array.from('"\\/bfnrt', (character) => character.charCodeAt(0)));
 const unicodeForm = /\\u[\da-fA-F]{4}/y;
 const numberForm = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
 const wordForm = /[\p{L}\p{N}_$.+-]+/uy;
 const words: ReadonlySet<string> = new Set(["true", "false", "null"]);
 const foreignWords: ReadonlySet<string> = new Set(["NaN", "Infinity", "undefined", "None", "nil"]);
-/** Words that messages repeat. Any other may be a secret, or a part of one: a file with a token is read as JSON by mistake. */
+/**
+ * Words that are safe to quote in a message. Any other may be part of a secret, if a token file is read as JSON by
+ * mistake.
+ */
 const harmlessWord = /^(?:\p{Lu}?\p{Ll}{1,12}|[\d.+-]{1,20}|0x[\da-fA-F]{1,8})$/u;
-/** What begins nearly every part. */
+/** The first characters of nearly all tokens. */
 const usual = '{}[],:"0123456789-tfn';
 
-/** Behind the string that opens at `from`, or what is wrong in it. */
+/** The offset after the string that opens at `from`, or its error. */
 export function faultInString(text: string, from: number): JsonFault | number {
   for (let at = from + 1; at < text.length; at++) {
     const code = text.charCodeAt(at);
@@ -43,7 +46,7 @@ function controlReason(character: string): string {
   return `${nameOf(character)} in a text is written as an escape`;
 }
 
-/** Behind the number at `from`, or what is wrong with it. */
+/** The offset after the number at `from`, or its error. */
 export function faultInNumber(text: string, from: number): JsonFault | number {
   const end = endOf(numberForm, text, from);
   const wordEnd = endOf(wordForm, text, from);
@@ -52,7 +55,7 @@ export function faultInNumber(text: string, from: number): JsonFault | number {
   return { at: from, why: `${word} is not a number as JSON writes them, such as 0.5 or -12` };
 }
 
-/** Behind `true`, `false` or `null`, or what else stands there. */
+/** The offset after `true`, `false` or `null`, or an error for any other word. */
 export function strangeWord(text: string, from: number): JsonFault | number {
   const end = endOf(wordForm, text, from);
   const word = text.slice(from, end);
@@ -61,14 +64,14 @@ export function strangeWord(text: string, from: number): JsonFault | number {
   const lower = word.toLowerCase();
   if (words.has(lower)) return { at: from, why: `${word} is written ${lower}` };
   if (foreignWords.has(word)) return { at: from, why: `JSON has no ${word}` };
-  return { at: from, why: `${shownWord(word)} is no value: a text stands in double quotes` };
+  return { at: from, why: `${shownWord(word)} is not a value: a string needs double quotes` };
 }
 
 function shownWord(word: string): string {
   return harmlessWord.test(word) ? word : "this";
 }
 
-/** What JSON has nowhere outside of strings, though other notations do. */
+/** The error for a character that other notations allow outside of strings, but JSON does not. */
 export function strangeCharacter(text: string, at: number): JsonFault | undefined {
   const character = text.charAt(at);
   if (usual.includes(character)) return undefined;
@@ -76,12 +79,12 @@ export function strangeCharacter(text: string, at: number): JsonFault | undefine
     return { at, why: "JSON has no comments" };
   if (text.startsWith("```", at)) return { at, why: "the marks around code in Markdown are no JSON" };
   if (/['`\u2018-\u201f]/.test(character))
-    return { at, why: `texts and names stand in double quotes ("), not in ${character}` };
+    return { at, why: `strings and names need double quotes ("), not ${character}` };
   if (/[\p{Cc}\p{Cf}\p{Z}]/u.test(character)) return { at, why: `${nameOf(character)} is no white space in JSON` };
   return undefined;
 }
 
-/** A character that may be invisible or look like another. */
+/** Names the first character by its code point, since it may be invisible or look like another. */
 function nameOf(text: string): string {
   const code = text.codePointAt(0) ?? 0;
   const name = `U+${code.toString(16).toUpperCase().padStart(4, "0")}`;

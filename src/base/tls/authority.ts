@@ -1,8 +1,8 @@
 /**
  * @module
- * Makes certificates: an authority, and what it signs for nodes and clients. New keys are ECDSA P-256.
+ * Creates certificates: a CA, and those that it signs for nodes and clients. New keys are ECDSA P-256.
  *
- * The package that encodes certificates takes 0.2 s to load, so the first call here loads it, and nothing else does.
+ * The package that encodes certificates takes 0.2 s to load, so it is loaded on first use.
  */
 
 import { createPrivateKey, KeyObject, randomBytes, webcrypto, X509Certificate } from "node:crypto";
@@ -19,14 +19,14 @@ export interface KeyPair {
 
 const dayMs = 86_400_000;
 const daysMax = 36_500;
-/** Certificates are valid from this long before they are made: other machines' clocks may be behind. */
+/** Certificates are backdated by this much, because other machines' clocks may be behind. */
 const clockSkewMs = 3_600_000;
 
-/** An authority that signs for nodes and clients. Default: 10 years. */
+/** Creates a CA that signs for nodes and clients. Default validity: 10 years. */
 export async function createAuthority(
   options: { readonly name?: string; readonly days?: number } = {},
 ): Promise<KeyPair> {
-  // Whoever replaces an authority trusts two for a while: a name of its own tells them apart.
+  // During a CA rotation two are trusted at once, so each gets a unique name.
   const name = commonName(options.name ?? `Balsa authority ${randomBytes(4).toString("hex")}`);
   const validity = validityOf(options.days ?? 3650);
   const x509 = await loadEncoder();
@@ -48,8 +48,8 @@ export async function createAuthority(
 }
 
 /**
- * A certificate for the node `id` that answers at `hosts` (see `parseCertificateHost`), for its HTTP port and for its
- * links to other nodes. Default: a year, but never longer than the authority's own.
+ * Issues a certificate for the node `id` at `hosts` (see `parseCertificateHost`), for its HTTP port and its peer links.
+ * Default validity: a year, but never beyond the CA's.
  */
 export async function issueNode(
   authority: KeyPair,
@@ -65,7 +65,7 @@ export async function issueNode(
   return issue(authority, { name: id, days, alternativeNames, isServer: true });
 }
 
-/** A certificate with which a client identifies itself. Default: a year, but never longer than the authority's own. */
+/** Issues a client certificate. Default validity: a year, but never beyond the CA's. */
 export async function issueClient(
   authority: KeyPair,
   options: { readonly name: string; readonly days?: number },
@@ -104,7 +104,7 @@ async function issue(authority: KeyPair, request: Request): Promise<KeyPair> {
   const certificate = await x509.X509CertificateGenerator.create(
     {
       notBefore: validity.notBefore,
-      // A chain ends with its first certificate that does: one date tells the truth.
+      // A chain expires with its earliest certificate, so a later date would mislead.
       notAfter: new Date(Math.min(validity.notAfter.getTime(), notAfter.getTime())),
       subject: new x509.Name(subject),
       issuer: issuer.subjectName,
@@ -117,7 +117,7 @@ async function issue(authority: KeyPair, request: Request): Promise<KeyPair> {
   return { certificate: textOf(certificate), key: pemOf(keys.privateKey) };
 }
 
-/** Throws a RangeError for a pair that signs nothing that would be trusted. */
+/** Throws a RangeError if the pair cannot sign certificates that would be trusted. */
 async function readAuthority({
   certificate,
   key,
@@ -128,13 +128,13 @@ async function readAuthority({
     authority = new X509Certificate(certificate);
     privateKey = createPrivateKey(key);
   } catch (cause) {
-    throw new RangeError(`the authority's certificate or key cannot be read: ${messageOf(cause)}`, { cause });
+    throw new RangeError(`the CA's certificate or key cannot be read: ${messageOf(cause)}`, { cause });
   }
-  if (!authority.ca) throw new RangeError("the certificate is no authority's: it may not sign others");
+  if (!authority.ca) throw new RangeError("the certificate is not a CA's: it may not sign others");
   if (!authority.checkPrivateKey(privateKey))
-    throw new RangeError("the authority's key belongs to another certificate");
+    throw new RangeError("the CA's key belongs to another certificate");
   const notAfter = new Date(authority.validTo);
-  if (notAfter.getTime() <= Date.now()) throw new RangeError(`the authority expired on ${authority.validTo}`);
+  if (notAfter.getTime() <= Date.now()) throw new RangeError(`the CA expired on ${authority.validTo}`);
   const der = privateKey.export({ type: "pkcs8", format: "der" });
   return {
     signingKey: await webcrypto.subtle.importKey("pkcs8", der, algorithmOf(privateKey), false, ["sign"]),
@@ -142,20 +142,20 @@ async function readAuthority({
   };
 }
 
-/** Under the names of webcrypto. */
+/** The key's algorithm, as Web Crypto names it. */
 function algorithmOf(key: KeyObject): { readonly name: string; readonly namedCurve?: string; readonly hash?: string } {
   const curve = key.asymmetricKeyDetails?.namedCurve;
   if (key.asymmetricKeyType === "rsa") return { name: "RSASSA-PKCS1-v1_5", hash: "SHA-256" };
   if (key.asymmetricKeyType === "ec" && curve === "prime256v1") return { name: "ECDSA", namedCurve: "P-256" };
   if (key.asymmetricKeyType === "ec" && curve === "secp384r1") return { name: "ECDSA", namedCurve: "P-384" };
-  throw new RangeError("the authority's key is of a kind that cannot be used here: RSA, P-256 and P-384 can");
+  throw new RangeError("the CA's key is of a kind that cannot be used here: RSA, P-256 and P-384 can");
 }
 
 function generateKeys(): Promise<webcrypto.CryptoKeyPair> {
   return webcrypto.subtle.generateKey({ name: "ECDSA", namedCurve: "P-256" }, true, ["sign", "verify"]);
 }
 
-/** Ends with its line: such files are appended to each other. */
+/** The PEM text with a final line break, because such files are concatenated. */
 function textOf(certificate: X509.X509Certificate): string {
   return `${certificate.toString("pem")}\n`;
 }
@@ -172,7 +172,10 @@ function validityOf(days: number): { readonly notBefore: Date; readonly notAfter
   return { notBefore: new Date(now - clockSkewMs), notAfter: new Date(now + days * dayMs) };
 }
 
-/** X.509 limits a common name to 64 characters. As an object the name stays text: the package reads `#`, `"` and `\`. */
+/**
+ * X.509 limits a common name to 64 characters. The object form keeps it literal: in a string, the package interprets
+ * `#`, `"` and `\`.
+ */
 function commonName(name: string): X509.JsonNameParams {
   if (!/^[^\p{C}]{1,64}$/u.test(name)) {
     throw new RangeError(
@@ -183,7 +186,7 @@ function commonName(name: string): X509.JsonNameParams {
 }
 
 async function loadEncoder(): Promise<typeof X509> {
-  // Its decorators need this global, and say so when they are loaded without.
+  // The package's decorators need this global, and fail to load without it.
   await import("reflect-metadata");
   return import("@peculiar/x509");
 }

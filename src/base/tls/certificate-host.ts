@@ -1,6 +1,6 @@
 /**
  * @module
- * The hosts that a certificate is valid for: names and IP addresses, read from what people type or paste.
+ * Parses the hosts that a certificate is valid for, names and IP addresses, from user input.
  */
 
 import { isIP, isIPv6 } from "node:net";
@@ -8,7 +8,7 @@ import { isUnspecified } from "../address/address.ts";
 
 export interface CertificateHost {
   readonly kind: "dns" | "ip";
-  /** In lower case and without brackets, port or trailing dot; a name outside ASCII as punycode. */
+  /** In lower case, without brackets, port or trailing dot. A non-ASCII name is in punycode. */
   readonly value: string;
 }
 
@@ -16,8 +16,8 @@ const label = "[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?";
 const namePattern = new RegExp(`^(?:\\*\\.${label}\\.)?(?:${label}\\.)*${label}$`);
 
 /**
- * Reads a name, a wildcard (`*.balsa.example`) or an IP address; of a URL or of `host:port`, the host. Throws a
- * RangeError that says what to write.
+ * Parses a name, a wildcard (`*.balsa.example`), an IP address, or the host of a URL or `host:port`. Throws a
+ * RangeError with advice.
  */
 export function parseCertificateHost(text: string): CertificateHost {
   const typed = text.trim();
@@ -32,7 +32,7 @@ export function parseCertificateHost(text: string): CertificateHost {
   if (host === null) return refuse("is not a host: give a name or an IP address, such as n1.example or 10.0.0.1");
   if (isUnspecified(host)) refuse("means every address of a machine: give the names and addresses that clients use");
   if (isIP(host) !== 0) {
-    // A URL takes "10.1" for 10.0.0.1; somebody who writes that has left something out.
+    // A URL reads "10.1" as 10.0.0.1, but here it is most likely incomplete.
     if (isIP(host) === 4 && !typed.includes(host)) refuse("is not a whole IPv4 address");
     return { kind: "ip", value: host };
   }
@@ -40,14 +40,14 @@ export function parseCertificateHost(text: string): CertificateHost {
   return { kind: "dns", value: host };
 }
 
-/** A path is no mistake in a URL, but `10.0.0.0/24` is one. */
+/** Rejects a path when there is no scheme: `10.0.0.0/24` is a mistake. */
 function withoutScheme(typed: string): string {
   return /[/?#]/.test(typed) ? "" : `http://${typed}`;
 }
 
-/** As the URL standard reads it; null when there is none, or a user before it. */
+/** The host by the URL standard; null if there is none, or if the URL has credentials. */
 function hostOf(url: string): string | null {
-  // The standard drops tabs and line breaks from within.
+  // The standard would silently drop tabs and line breaks.
   if (/\s/.test(url) || !URL.canParse(url)) return null;
   const { hostname, username, password } = new URL(url);
   if (hostname === "" || username !== "" || password !== "") return null;

@@ -1,20 +1,20 @@
 /**
  * @module
- * The order of certificates, and the day on which they end.
+ * Orders certificate chains, and finds when they expire.
  */
 
 import type { X509Certificate } from "node:crypto";
 
 /**
- * The certificate first, then each issuer behind what it issued, as TLS sends them. The rest keeps its order behind
- * them: it may be another way to an authority.
+ * The leaf first, then each issuer after the certificate that it issued, as TLS sends them. The rest follow in their
+ * original order: they may form another path to a CA.
  */
 export function inOrder(leaf: X509Certificate, others: readonly X509Certificate[]): readonly X509Certificate[] {
   const path = pathFrom(leaf, others);
   return [...path, ...others.filter((other) => !path.includes(other))];
 }
 
-/** Whether one of the authorities has signed `leaf`, or one of the others that has signed it. */
+/** Whether one of the CAs has signed `leaf`, directly or through the `others`. */
 export function isTrustedBy(
   authorities: readonly X509Certificate[],
   leaf: X509Certificate,
@@ -26,14 +26,14 @@ export function isTrustedBy(
 }
 
 /**
- * When `leaf` is no longer accepted, in milliseconds since 1970: it ends, or one on the way to its authority does. Where
- * several have issued the same, the last one counts.
+ * When `leaf` or a certificate on its path to the CA expires, in milliseconds since 1970. Among several issuers of one
+ * certificate, the one that expires last counts.
  */
 export function endMsOf(leaf: X509Certificate, others: readonly X509Certificate[]): number {
   return Math.min(...pathFrom(leaf, others).map(validToMs));
 }
 
-/** The last certificate on the way from `leaf` to its root; `leaf` itself if its issuer is not among the others. */
+/** The last certificate on the path from `leaf` to its root; `leaf` itself if its issuer is not among the others. */
 export function topOf(leaf: X509Certificate, others: readonly X509Certificate[]): X509Certificate {
   return pathFrom(leaf, others).at(-1) ?? leaf;
 }
@@ -47,7 +47,7 @@ function pathFrom(leaf: X509Certificate, others: readonly X509Certificate[]): re
   const left = new Set(others.filter(({ fingerprint256 }) => fingerprint256 !== leaf.fingerprint256));
   for (let last: X509Certificate | undefined = leaf; last !== undefined; ) {
     const issued: X509Certificate = last;
-    if (issued.checkIssued(issued)) break; // It has signed itself.
+    if (issued.checkIssued(issued)) break; // Self-signed.
     last = [...left]
       .filter((candidate) => issued.checkIssued(candidate) && issued.verify(candidate.publicKey))
       .toSorted((a, b) => validToMs(b) - validToMs(a))[0];

@@ -1,6 +1,6 @@
 /**
  * @module
- * A certificate, its key and the authorities that others are checked against: from files to what TLS takes.
+ * Loads and validates TLS credentials: a certificate, its key, and the CAs that verify the other end.
  */
 
 import { type KeyObject, X509Certificate } from "node:crypto";
@@ -14,31 +14,31 @@ import { type PemContents, readPem } from "./pem.ts";
 import { nameOf, type PemSource, pathOf, readSource } from "./source.ts";
 import { type TlsRole, trialFaultOf } from "./trial-handshake.ts";
 
-/** Paths, or what such files hold. */
+/** Each field is a path or a file's content. */
 export interface CredentialFiles {
-  /** The certificate, with those between it and its authority. */
+  /** The certificate, with its intermediates. */
   readonly cert: PemSource;
   readonly key: PemSource;
-  /** Authorities whose certificates are accepted from others. */
+  /** The CAs that verify the other end's certificate. */
   readonly ca?: PemSource;
 }
 
-/** PEM. Plain data, so that it may go to a thread. */
+/** PEM strings: plain data that can be sent to another thread. */
 export interface Credentials {
   readonly cert: string;
   readonly key: string;
   readonly ca?: string;
 }
 
-/** Credentials, and what their owner should know of them. */
+/** Credentials, with their validity and any problems. */
 export interface InspectedCredentials {
   readonly credentials: Credentials;
-  /** From when to when others accept the certificate, in milliseconds since 1970. */
+  /** The certificate's validity period, in milliseconds since 1970. */
   readonly startMs: number;
   readonly endMs: number;
   /** Why the certificate cannot work, whatever the date and the trusted CAs are. It is also among the warnings. */
   readonly fault: string | undefined;
-  /** Sentences. */
+  /** Messages for the log. */
   readonly warnings: readonly string[];
 }
 
@@ -47,14 +47,14 @@ const readableByOthers = 0o004;
 /**
  * Reads and checks the files. Throws a StartError that names the file and the cause.
  *
- * A certificate that has ended is given as well: a node that did not start for it would be missing in its cluster, and
- * takes up a new one while it runs.
+ * An expired certificate is accepted: otherwise the cluster would lack this node, which can reload a new one while it
+ * runs.
  */
 export async function readCredentials(files: CredentialFiles): Promise<Credentials> {
   return (await inspectCredentials(files, [])).credentials;
 }
 
-/** As `readCredentials`, and tries the certificate in each of the roles. */
+/** Like `readCredentials`, and also tests the certificate in each of the roles. */
 export async function inspectCredentials(
   files: CredentialFiles,
   roles: readonly TlsRole[] = ["server"],
@@ -63,7 +63,7 @@ export async function inspectCredentials(
   const keyFile = files.key === files.cert ? certFile : await readSource(files.key, "key");
   const key = keyIn(keyFile, files);
   const leaf = leafIn(certFile, key, files);
-  const authorities = files.ca === undefined ? [] : authoritiesIn(await readSource(files.ca, "authority"), files.ca);
+  const authorities = files.ca === undefined ? [] : authoritiesIn(await readSource(files.ca, "CA"), files.ca);
   const others = certFile.certificates.filter((certificate) => certificate !== leaf);
   const credentials = {
     cert: inOrder(leaf, others).map(String).join(""),
@@ -80,20 +80,20 @@ export async function inspectCredentials(
   return { credentials, startMs, endMs, fault: faults[0], warnings };
 }
 
-/** The DNS names of the certificate, in lower case. A wildcard is none: it holds for names that nobody has thought of. */
+/** The certificate's DNS names, in lower case. Wildcards are left out, because they match unintended names. */
 export function dnsNamesOf({ cert }: Pick<Credentials, "cert">): readonly string[] {
   const names = new X509Certificate(cert).subjectAltName?.split(", ") ?? [];
   return names.flatMap((name) => /^DNS:([\w.-]+)$/.exec(name)?.[1]?.toLowerCase() ?? []);
 }
 
-/** When others stop to accept the certificate, in milliseconds since 1970. */
+/** When the certificate's chain expires, in milliseconds since 1970. */
 export function endMsOfCredentials({ cert, ca = "" }: Credentials): number {
   const [leaf, ...others] = readPem(Buffer.from(cert + ca)).certificates;
   if (leaf === undefined) throw new RangeError("these credentials hold no certificate");
   return endMsOf(leaf, others);
 }
 
-/** Whether clients that ask for this host, a name or an IP address without brackets, accept the certificate there. */
+/** Whether the certificate is valid for this host: a name, or an IP address without brackets. */
 export function isForHost({ cert }: Pick<Credentials, "cert">, host: string): boolean {
   const leaf = new X509Certificate(cert);
   return (isIP(host) === 0 ? leaf.checkHost(host) : leaf.checkIP(host)) !== undefined;
@@ -113,7 +113,7 @@ function keyIn({ keys, certificates }: PemContents, files: CredentialFiles): Key
   return key;
 }
 
-/** The certificate that belongs to the key, wherever it stands in its file. */
+/** The certificate that matches the key, at any position in its file. */
 function leafIn({ certificates, keys }: PemContents, key: KeyObject, files: CredentialFiles): X509Certificate {
   const name = nameOf(files.cert, "certificate");
   if (certificates.length === 0) {
@@ -128,23 +128,23 @@ function leafIn({ certificates, keys }: PemContents, key: KeyObject, files: Cred
   throw new StartError(`${nameOf(files.key, "key")}: this key does not belong to the certificate in ${name}`);
 }
 
-/** OpenSSL refuses keys and signatures that are too weak. */
+/** OpenSSL rejects keys and signatures that are too weak. */
 function requireUsable(credentials: Credentials, files: CredentialFiles): void {
   try {
     createSecureContext(credentials);
   } catch (cause) {
     const reason = isError(cause) && "reason" in cause ? String(cause.reason) : messageOf(cause);
-    const ca = files.ca === undefined ? "" : `, or ${nameOf(files.ca, "authority")}`;
+    const ca = files.ca === undefined ? "" : `, or ${nameOf(files.ca, "CA")}`;
     throw new StartError(`${nameOf(files.cert, "certificate")}${ca}: TLS cannot use it (${reason})`, { cause });
   }
 }
 
 function authoritiesIn({ certificates }: PemContents, source: PemSource): readonly X509Certificate[] {
   if (certificates.length > 0) return certificates;
-  throw new StartError(`${nameOf(source, "authority")}: it holds no certificate of an authority`);
+  throw new StartError(`${nameOf(source, "CA")}: it holds no CA certificate`);
 }
 
-/** Windows has no such rights. */
+/** Warns if the key file is world-readable. Windows has no such permission bits. */
 async function exposureOf(source: PemSource): Promise<readonly string[]> {
   const path = pathOf(source);
   if (path === undefined || process.platform === "win32") return [];
@@ -156,14 +156,14 @@ async function exposureOf(source: PemSource): Promise<readonly string[]> {
 
 function validityOf(startMs: number, endMs: number, name: string): readonly string[] {
   const nowMs = Date.now();
-  if (endMs <= nowMs) return [`${name}: this certificate ended on ${dayOf(endMs)}, and others refuse it; renew it`];
+  if (endMs <= nowMs) return [`${name}: this certificate expired on ${dayOf(endMs)}, and others reject it; renew it`];
   if (startMs <= nowMs) return [];
   return [
-    `${name}: this certificate begins on ${dayOf(startMs)}, and others refuse it until then; is the clock right?`,
+    `${name}: this certificate becomes valid on ${dayOf(startMs)}, and others reject it until then; is the clock right?`,
   ];
 }
 
-/** As `2026-12-20`, in UTC. */
+/** Formats a date as `2026-12-20`, in UTC. */
 export function dayOf(milliseconds: number): string {
   return new Date(milliseconds).toISOString().slice(0, 10);
 }

@@ -1,11 +1,11 @@
 /**
  * @module
- * Why a TLS connection is not made, in words.
+ * Messages for failed TLS connections.
  */
 
 import type { TLSSocket } from "node:tls";
 
-/** By the codes that Node.js gives to OpenSSL's verdicts. Each follows the words "the certificate of …". */
+/** Messages by Node's code for OpenSSL's verification error. Each follows the words "the certificate of …". */
 const faults: ReadonlyMap<string, string> = new Map([
   ["CERT_HAS_EXPIRED", "has expired: renew it"],
   ["CERT_NOT_YET_VALID", "is not valid yet: compare the clocks of both machines"],
@@ -13,16 +13,16 @@ const faults: ReadonlyMap<string, string> = new Map([
   ["CERT_REVOKED", "is revoked"],
 ]);
 
-/** Of the other end's certificate, once the handshake is done. */
+/** What is wrong with the other end's certificate, after the handshake; undefined if it is valid. */
 export function certificateFaultOf(socket: TLSSocket): string | undefined {
   if (socket.authorized) return undefined;
   if (socket.getPeerX509Certificate() === undefined) return "is missing";
-  // Its type says Error, and it is the code.
+  // The type says Error, but the value is the code.
   const code = String(socket.authorizationError);
-  return faults.get(code) ?? `is not signed by an authority that is accepted (${code})`;
+  return faults.get(code) ?? `is not signed by a trusted CA (${code})`;
 }
 
-/** OpenSSL's own sentence, without the place in its source that the message has around it. */
+/** OpenSSL's reason, without the source location that the full message includes. */
 export function handshakeFaultOf(error: Error): string {
   return "reason" in error && typeof error.reason === "string" ? error.reason : error.message;
 }

@@ -1,6 +1,6 @@
 /**
  * @module
- * Credentials that are taken up anew when their files are replaced, and whose end is told in time.
+ * Credentials that are reloaded when their files change, with warnings before they expire.
  */
 
 import { stat } from "node:fs/promises";
@@ -17,17 +17,22 @@ import type { TlsRole } from "./trial-handshake.ts";
 
 export type Say = (level: "info" | "warn" | "error", message: string) => void;
 
-/** Why those who are shown the credentials would refuse them; undefined: nothing is known against them. */
+/** Returns why the other end would reject the credentials; undefined if no problem is known. */
 export type Judge = (credentials: Credentials) => string | undefined;
 
-/** Looking costs a few file attributes. Watching would miss network file systems and links that are switched. */
+/**
+ * The polling interval. A poll costs a few `stat` calls; a file watcher would miss network file systems and switched
+ * symlinks.
+ */
 const lookMs = 2_000;
-/** A key and its certificate are replaced one after the other: only what stays wrong for so long is told. */
+/** A key and its certificate are replaced one after the other, so only an error that lasts this long is logged. */
 const faultGraceMs = 15_000;
 
 const hourMs = 3_600_000;
 const dayMs = 24 * hourMs;
-/** An end is told when less is left than this, and than this part of the certificate's time. */
+/**
+ * The first expiry warning comes when less time remains than both this and `noticeShare` of the certificate's lifetime.
+ */
 const noticeMsMax = 21 * dayMs;
 const noticePart = 0.2;
 
@@ -37,10 +42,10 @@ export class KeptCredentials {
   readonly #judge: Judge;
   readonly #roles: readonly TlsRole[];
   #newest: InspectedCredentials;
-  /** Of the files when they were last read. */
+  /** The files' attributes when they were last read. */
   #marks: string;
   #fault: { readonly message: string; readonly sinceMs: number; isTold: boolean } | null = null;
-  /** The next time that the end is told: when so much is left. */
+  /** The remaining lifetime at which the next expiry warning is logged. */
   #noticeMs: number;
   #timer: NodeJS.Timeout | undefined;
 
@@ -77,7 +82,7 @@ export class KeptCredentials {
     return this.#newest.credentials;
   }
 
-  /** Gives `onRenewed` what is taken up from now on, until `close`. */
+  /** Calls `onRenewed` with each newly loaded set of credentials, until `close`. */
   watch(onRenewed: (credentials: Credentials) => void): void {
     const look = async (): Promise<void> => {
       if (await this.look(Date.now())) onRenewed(this.newest);
@@ -91,7 +96,7 @@ export class KeptCredentials {
     this.#timer = undefined;
   }
 
-  /** Reads the files if they have changed. Resolves with whether there are others than before; never rejects. */
+  /** Reloads the files if they have changed. Resolves with whether the credentials changed; never rejects. */
   async look(nowMs: number): Promise<boolean> {
     const marks = await marksOf(this.#files);
     const isRenewed = marks !== this.#marks && (await this.#read(marks, nowMs));
@@ -111,12 +116,12 @@ export class KeptCredentials {
       if (works && found.fault !== undefined) throw new Error(found.fault);
       const objection = this.#judge(found.credentials);
       if (works && objection !== undefined && this.#judge(this.newest) === undefined) throw new Error(objection);
-      if (this.#fault?.isTold === true) this.#say("info", `${name}: the files are in order again`);
+      if (this.#fault?.isTold === true) this.#say("info", `${name}: the files are valid again`);
       this.#fault = null;
       if (isSame(found.credentials, this.newest)) return false;
       this.#newest = found;
       this.#noticeMs = firstNoticeMs(found);
-      this.#say("info", `${name}: taken up anew; this certificate ends on ${dayOf(found.endMs)}`);
+      this.#say("info", `${name}: reloaded; this certificate expires on ${dayOf(found.endMs)}`);
       for (const warning of found.warnings) this.#say("warn", warning);
       if (objection !== undefined) this.#say("warn", objection);
       return true;
@@ -134,7 +139,7 @@ export class KeptCredentials {
     this.#say("error", `replaced files cannot be used, and the certificate until ${until} stays: ${fault.message}`);
   }
 
-  /** Each time when half of what was left the last time has gone by. */
+  /** Warns each time the remaining lifetime has halved. */
   #tellEnd(nowMs: number): void {
     const { endMs } = this.#newest;
     const leftMs = endMs - nowMs;
@@ -143,12 +148,12 @@ export class KeptCredentials {
     const isOver = leftMs <= 0;
     this.#noticeMs = isOver ? Number.NEGATIVE_INFINITY : leftMs < hourMs ? 0 : leftMs / 2;
     if (isOver)
-      this.#say("error", `${name}: this certificate ended on ${dayOf(endMs)}, and others refuse it; renew it`);
-    else this.#say("warn", `${name}: this certificate ends on ${dayOf(endMs)}, in ${spanOf(leftMs)}; renew it`);
+      this.#say("error", `${name}: this certificate expired on ${dayOf(endMs)}, and others reject it; renew it`);
+    else this.#say("warn", `${name}: this certificate expires on ${dayOf(endMs)}, in ${spanOf(leftMs)}; renew it`);
   }
 }
 
-/** One that has ended when it was read was told then. */
+/** A certificate that was already expired was reported when it was read. */
 function firstNoticeMs({ startMs, endMs }: InspectedCredentials): number {
   if (endMs <= Date.now()) return Number.NEGATIVE_INFINITY;
   return Math.min(noticeMsMax, noticePart * (endMs - startMs));
@@ -162,7 +167,7 @@ function spanOf(milliseconds: number): string {
   return count === 1 ? "an hour" : `${count} ${unit}`;
 }
 
-/** Changes with each of the files, also behind links. */
+/** A string that changes whenever one of the files does, following symlinks. */
 async function marksOf({ cert, key, ca = "" }: CredentialFiles): Promise<string> {
   const marks = [cert, key, ca].map(async (source) => {
     const path = pathOf(source);

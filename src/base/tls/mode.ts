@@ -1,6 +1,6 @@
 /**
  * @module
- * What a port takes: plain connections, TLS, or both, told apart by their first byte.
+ * Which connections a port accepts: plain, TLS, or both, distinguished by their first byte.
  */
 
 import type { Credentials } from "./credentials.ts";
@@ -9,7 +9,7 @@ export type TlsMode = "off" | "both" | "required";
 
 export const tlsModes: readonly TlsMode[] = ["off", "both", "required"];
 
-/** What a thread is told of one port. Plain data; later credentials reach it over the control plane. */
+/** One port's TLS configuration, as plain data for a thread. Renewed credentials arrive over the control plane. */
 export type PortTls =
   | { readonly mode: "off" }
   | { readonly mode: "both" | "required"; readonly credentials: Credentials };

@@ -1,6 +1,6 @@
 /**
  * @module
- * How a node asks other nodes over HTTP: with TLS or without, what it accepts there, and what it shows.
+ * HTTP agents for requests to other nodes: the scheme, the trusted CAs, and this node's certificate.
  */
 
 import { Agent, type AgentOptions } from "node:https";
@@ -10,10 +10,10 @@ import type { PortTls, TlsPort } from "./mode.ts";
 import { certificatesIn, isSignedBy } from "./node-callers.ts";
 import { nodeIdOf } from "./node-identity.ts";
 
-/** A plain answer to the first bytes of TLS. */
+/** OpenSSL's errors for a plain response to a TLS handshake. */
 const plainAnswer = /wrong version number|packet length too long|record layer failure/;
 
-/** Whether a call with TLS failed because the other side speaks none. */
+/** Whether a TLS request failed because the other end does not speak TLS. */
 export function isPlainAnswer(cause: unknown): boolean {
   return plainAnswer.test(messageOf(cause));
 }
@@ -21,23 +21,23 @@ export function isPlainAnswer(cause: unknown): boolean {
 export class NodeAgents {
   readonly #credentialsOf: (port: TlsPort) => PortTls;
   readonly #options: AgentOptions;
-  /** Made anew when the credentials are. */
+  /** The cached agent, which is replaced when the credentials change. */
   #made: { readonly of: readonly [PortTls, PortTls]; readonly agent: Agent } | null = null;
 
-  /** `credentialsOf` gives the newest of this node's own ports. */
+  /** `credentialsOf` returns the current TLS configuration of one of this node's ports. */
   constructor(credentialsOf: (port: TlsPort) => PortTls, options: AgentOptions = {}) {
     this.#credentialsOf = credentialsOf;
     this.#options = options;
   }
 
-  /** How a node is asked of which only the address is known: as this node's own port is. With `both`, TLS comes first. */
+  /** The schemes to try for a node known only by its address: those of this node's own port, TLS first. */
   get schemes(): readonly ("http:" | "https:")[] {
     const { mode } = this.#credentialsOf("http");
     if (mode === "off") return ["http:"];
     return mode === "required" ? ["https:"] : ["https:", "http:"];
   }
 
-  /** For `https:`. */
+  /** The agent for `https:`. */
   get agent(): Agent {
     const [http, peer] = [this.#credentialsOf("http"), this.#credentialsOf("peer")];
     const made = this.#made;
@@ -53,7 +53,7 @@ export class NodeAgents {
   }
 }
 
-/** Accepts the authorities of nodes, of clients and of the web; shows this node's certificate. */
+/** Trusts the peer CAs, the client CAs and the public roots, and presents this node's certificate. */
 function agentOf(http: PortTls, peer: PortTls, options: AgentOptions): Agent {
   const own = peer.mode === "off" ? null : peer.credentials;
   const clients = http.mode === "off" ? undefined : http.credentials.ca;
@@ -62,16 +62,16 @@ function agentOf(http: PortTls, peer: PortTls, options: AgentOptions): Agent {
   const secureContext = createSecureContext({
     minVersion: "TLSv1.2",
     ...(own === null ? {} : { cert: own.cert, key: own.key }),
-    // Without any, Node.js takes those of the web, and of NODE_EXTRA_CA_CERTS.
+    // Without `ca`, Node.js uses the public roots and NODE_EXTRA_CA_CERTS.
     ...(known.length === 0 ? {} : { ca: [...known, ...rootCertificates], allowPartialTrustChain: true }),
   });
   return new Agent({
     ...options,
     secureContext,
     rejectUnauthorized: true,
-    // Each connection is checked in full.
+    // No session resumption, so every connection is fully verified.
     maxCachedSessions: 0,
-    // A node is one at any address.
+    // A node's certificate is valid at any address.
     checkServerIdentity: (host, certificate) => {
       const isNode = nodeIdOf(certificate) !== undefined;
       if (isNode && isSignedBy(certificate as DetailedPeerCertificate, authorities)) return undefined;

@@ -1,7 +1,7 @@
 /**
  * @module
- * Which connections from outside are those of nodes: they have TLS, and show a node's certificate that an authority of the
- * nodes has signed. An authority of clients does not count, whatever its certificates say.
+ * Identifies incoming connections from other nodes: they use TLS and present a node certificate signed by a peer CA. A
+ * client CA does not count, whatever its certificates claim.
  */
 
 import { X509Certificate } from "node:crypto";
@@ -10,28 +10,28 @@ import { type DetailedPeerCertificate, type PeerCertificate, TLSSocket } from "n
 import { certificateOf, memberIdOf } from "./node-identity.ts";
 import { readPem } from "./pem.ts";
 
-/** Certificates between a node's own and its authority's. */
+/** The maximum number of intermediates between a node's certificate and its CA. */
 const intermediatesMax = 8;
 
 export class NodeCallers {
   #authorities: readonly X509Certificate[];
-  /** What a connection has shown, if it counts. One may bring many requests. */
+  /** Caches each connection's certificate, or null if no peer CA signed it. A connection may carry many requests. */
   #shown = new WeakMap<Socket, PeerCertificate | null>();
 
-  /** `authorities`: PEM; empty: nobody is a node. */
+  /** `cas` is PEM. If it is empty, no connection counts as a node's. */
   constructor(authorities: string) {
     this.#authorities = certificatesIn(authorities);
   }
 
-  /** Also for connections that stand. */
+  /** Replaces the CAs, also for open connections. */
   setAuthorities(authorities: string): void {
     this.#authorities = certificatesIn(authorities);
     this.#shown = new WeakMap();
   }
 
   /**
-   * The node at the other end; undefined when it is none. `hosts`: of the members, by id, for certificates without a node's
-   * URI (see `memberIdOf`). The connection must have been made with `authorities` among those that it accepts.
+   * The id of the node at the other end; undefined if it is not a node. `hosts` has the members' hosts by id, for
+   * certificates without a node URI (see `memberIdOf`). The connection's TLS context must trust the peer CAs.
    */
   idOf(socket: Socket, hosts: Iterable<readonly [id: string, host: string]> = []): string | undefined {
     if (!(socket instanceof TLSSocket) || !socket.authorized) return undefined;
@@ -45,14 +45,14 @@ export class NodeCallers {
   }
 }
 
-/** Whether one of the authorities has signed a certificate that was verified, or one that has signed it. */
+/** Whether one of the CAs has signed this verified certificate, directly or through intermediates. */
 export function isSignedBy(certificate: DetailedPeerCertificate, authorities: readonly X509Certificate[]): boolean {
   let [entry, shown] = [certificate, new X509Certificate(certificate.raw)];
   for (let depth = 0; depth <= intermediatesMax; depth += 1) {
     const current = shown;
     if (authorities.some((authority) => current.checkIssued(authority) && current.verify(authority.publicKey)))
       return true;
-    // Missing when the other end has sent no more.
+    // Missing if the other end sent no further certificate.
     const issuer: DetailedPeerCertificate | undefined = entry.issuerCertificate;
     if (issuer === undefined || issuer === entry) return false;
     const next = new X509Certificate(issuer.raw);

@@ -1,6 +1,6 @@
 /**
  * @module
- * Which node a certificate belongs to. Whether an authority has signed it is checked before.
+ * Maps a certificate to a node id. The caller has already verified its signature.
  */
 
 import { X509Certificate } from "node:crypto";
@@ -10,15 +10,15 @@ import { isNodeId } from "../address/node-id.ts";
 const nodeUriStart = "balsa://node/";
 
 /**
- * What the other end has shown, and with it those that signed it. Undefined if it has shown none, and once the connection
- * is closed. `authorized` does not tell: it is true for each session of TLS 1.3 that is resumed.
+ * The other end's certificate with its chain. Undefined if it presented none, or once the connection is closed.
+ * `authorized` is no substitute: it is true for every resumed TLS 1.3 session.
  */
 export function certificateOf(socket: TLSSocket): DetailedPeerCertificate | undefined {
   const certificate: Partial<DetailedPeerCertificate> | null = socket.getPeerCertificate(true);
   return certificate?.raw === undefined ? undefined : (certificate as DetailedPeerCertificate);
 }
 
-/** Names the node among the subject alternative names of its certificate. */
+/** The URI that identifies a node among its certificate's subject alternative names. */
 export function nodeUriOf(id: string): string {
   return `${nodeUriStart}${encodeURIComponent(id)}`;
 }
@@ -31,8 +31,8 @@ export function nodeIdOf(certificate: Pick<PeerCertificate, "subjectaltname">): 
 }
 
 /**
- * As `nodeIdOf`. A verified certificate without such a URI belongs to the member at whose host one of its DNS names
- * points. A name of several members is that of none, and a wildcard is no name.
+ * Like `nodeIdOf`, but a verified certificate without a node URI belongs to the member whose host is among its DNS
+ * names. It identifies no node if several members match. Wildcards never match.
  */
 export function memberIdOf(
   certificate: Pick<PeerCertificate, "subjectaltname">,
@@ -48,8 +48,8 @@ export function memberIdOf(
 }
 
 /**
- * Why no other node would take the certificate for that of `id`; undefined: they may. Without a URI, it depends on the
- * address that the cluster has for the node.
+ * Why no other node would accept the certificate as that of `id`; undefined if they may. Without a URI, that depends on
+ * the node's address in the configuration.
  */
 export function ownCertificateFault(id: string, pem: string): string | undefined {
   const names = { subjectaltname: new X509Certificate(pem).subjectAltName ?? "" };
@@ -60,7 +60,10 @@ export function ownCertificateFault(id: string, pem: string): string | undefined
   return `the certificate that ${id} has for other nodes ${whose}: make one with the name ${nodeUriOf(id)} (balsa cert node ${id})`;
 }
 
-/** As `DNS:n1.example`. Node.js quotes names with unusual characters, which are neither ids nor hosts. */
+/**
+ * The subject alternative names, as `DNS:n1.example`. Node.js quotes names with unusual characters, which are neither
+ * ids nor hosts.
+ */
 function namesIn({ subjectaltname = "" }: Pick<PeerCertificate, "subjectaltname">): readonly string[] {
   return subjectaltname.replace(/"(?:[^"\\]|\\.)*"/g, '"').split(", ");
 }

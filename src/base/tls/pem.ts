@@ -1,6 +1,6 @@
 /**
  * @module
- * Keys and certificates in files as people save them: PEM in any encoding and with any line ends, or DER.
+ * Parses key and certificate files: PEM in any encoding and with any line endings, or DER.
  */
 
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
@@ -12,7 +12,7 @@ export interface PemContents {
   readonly keys: readonly KeyObject[];
 }
 
-/** Thrown with a sentence about the file, without its name. */
+/** Its message describes the file without naming it. */
 export class PemError extends Error {
   constructor(message: string) {
     super(message);
@@ -25,9 +25,9 @@ interface Block {
   readonly body: string;
 }
 
-/** A block holds no five dashes: so each character is looked at once, also in a file of beginnings without an end. */
+/** A block's body cannot contain five dashes, so matching takes linear time, even with many unterminated blocks. */
 const blockForm = /-----BEGIN ([A-Z0-9 ]{1,64})-----((?:[^-]|-(?!----))*)-----END \1-----/g;
-/** Of keys, by the label of their block: what Node calls the form. */
+/** Node's name for a key's format, by the label of its PEM block. */
 const keyForms: Readonly<Record<string, "pkcs8" | "pkcs1" | "sec1">> = {
   "PRIVATE KEY": "pkcs8",
   "RSA PRIVATE KEY": "pkcs1",
@@ -58,13 +58,13 @@ export function readPem(bytes: Buffer): PemContents {
     else if (form !== undefined) keys.push(keyOf(der, form));
     else if (label === "OPENSSH PRIVATE KEY") throw new PemError("it is a key of SSH, which TLS cannot use");
     else if (label === "CERTIFICATE REQUEST" || label === "NEW CERTIFICATE REQUEST")
-      throw new PemError("it is a request for a certificate: an authority has to sign it first");
+      throw new PemError("it is a request for a certificate: a CA has to sign it first");
     else if (label === "PKCS7") throw new PemError(`it is PKCS#7; convert it: openssl pkcs7 -print_certs -in FILE`);
   }
   return { certificates, keys };
 }
 
-/** Windows programs save text as UTF-16; variables that become files may have `\n` written out. */
+/** Windows programs save text as UTF-16. A file made from an environment variable may contain escaped line breaks. */
 function textOf(bytes: Buffer): string {
   const [first, second] = bytes;
   const isWide = (first === 0xff && second === 0xfe) || (first !== 0 && second === 0);
@@ -92,7 +92,7 @@ function keyOf(der: Buffer, type: "pkcs8" | "pkcs1" | "sec1"): KeyObject {
   }
 }
 
-/** One certificate or one key, whose form nothing names. */
+/** Parses one DER certificate or key. DER has no label, so each format is tried. */
 function readDer(bytes: Buffer): PemContents {
   const certificate = orNull(() => new X509Certificate(bytes));
   if (certificate !== null) return { certificates: [certificate], keys: [] };

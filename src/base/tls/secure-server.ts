@@ -8,17 +8,17 @@ import type { Socket } from "node:net";
 import type { Server, TLSSocket, TlsOptions } from "node:tls";
 import { createTrustingServer, setTrustingContext } from "./trust.ts";
 
-/** Many clients say no more when they refuse a certificate. */
-const closedWords = "the connection was closed; does the other end trust the authority of this node's certificate?";
+/** Many clients just close the connection when they reject a certificate. */
+const closedWords = "the connection was closed; does the other end trust the CA of this node's certificate?";
 
 export class SecureServer {
   /** Never listens. */
   readonly #server: Server;
   readonly #onFailed: (error: Error, address: string) => void;
-  /** Handshakes under way, by both ends. */
+  /** Handshakes in flight, by the connection's addresses. */
   readonly #waiting = new Map<string, (socket: TLSSocket) => void>();
 
-  /** `onFailed` hears of a handshake that fails; its connection closes by itself. */
+  /** `onFailed` is called for a failed handshake, whose connection closes by itself. */
   constructor(options: TlsOptions, onFailed: (error: Error, address: string) => void) {
     this.#server = createTrustingServer(options);
     this.#server.on("secureConnection", (socket) => {
@@ -29,19 +29,19 @@ export class SecureServer {
     });
     this.#onFailed = onFailed;
     this.#server.on("tlsClientError", (error, socket) => {
-      // A connection that is closed has no address any more: `accept` tells of that.
+      // A closed connection no longer has an address; `accept` reports that case.
       if (this.#waiting.delete(endOf(socket))) onFailed(error, socket.remoteAddress ?? "");
     });
   }
 
-  /** Of the handshakes from now on. */
+  /** Applies to future handshakes. */
   setOptions(options: TlsOptions): void {
     setTrustingContext(this.#server, options);
   }
 
   /**
-   * Calls `take` when the handshake is done, never when the connection ends before. The caller bounds the time, and
-   * listens for errors of `socket`.
+   * Calls `onSecure` after the handshake, and never if the connection ends first. The caller sets a timeout and handles
+   * errors of `socket`.
    */
   accept(socket: Socket, take: (socket: TLSSocket) => void): void {
     const [end, { remoteAddress = "" }] = [endOf(socket), socket];
@@ -67,12 +67,13 @@ function endOf({ remoteAddress, remotePort, localAddress }: Socket): string {
 const handshakeRecord = 22;
 
 /**
- * Calls `take` when the first bytes have come, which are still to be read then; never when the connection ends before.
- * The caller bounds the time, and listens for errors.
+ * Calls `onDetected` when the first bytes arrive, and leaves them unread. Never calls it if the connection ends first.
+ * The caller sets a timeout and handles errors.
  */
 export function onFirstByte(socket: Socket, take: (isTls: boolean) => void): void {
   const onReadable = (): void => {
-    // All in one piece: whoever reads below the socket next could get later bytes before a second one.
+    // Reads all buffered data as one chunk: the next reader of the raw handle could otherwise get later bytes before a
+    // second chunk.
     const chunk: Buffer | null = socket.read(socket.readableLength);
     if (chunk === null) return;
     socket.off("readable", onReadable);

@@ -1,6 +1,6 @@
 /**
  * @module
- * Where a key or certificate comes from: the path of a file, or what such a file holds.
+ * The source of a key or certificate: a file's path, or its content.
  */
 
 import { readFile, stat } from "node:fs/promises";
@@ -13,12 +13,12 @@ export type PemSource = string | Uint8Array;
 
 const fileBytesMax = 4 * 1024 * 1024;
 
-/** Undefined when it is no path. */
+/** Undefined if the source is not a path. */
 export function pathOf(source: PemSource): string | undefined {
   return typeof source === "string" && !source.includes("-----BEGIN") ? source : undefined;
 }
 
-/** For messages, which never show a key. `what` names it where there is no path. */
+/** The source's name for messages, which never show a key. `what` is used if there is no path. */
 export function nameOf(source: PemSource, what: string): string {
   return pathOf(source) ?? `the ${what} given as text`;
 }

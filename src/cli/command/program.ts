@@ -1,6 +1,6 @@
 /**
  * @module
- * The command line: which commands there are, and the exit code of each (0 success, 1 failure, 2 wrong usage).
+ * The CLI's commands and exit codes: 0 for success, 1 for failure, 2 for invalid usage.
  */
 
 import { Argument, Command, CommanderError, Option } from "commander";
@@ -56,7 +56,7 @@ Examples:
   source <(balsa completion zsh)      (in ~/.zshrc, after compinit)
   balsa completion fish > ~/.config/fish/completions/balsa.fish`;
 
-/** Runs one command and leaves its exit code in `process.exitCode`; a command that ends the process does it itself. */
+/** Runs one command and sets `process.exitCode`. Some commands exit the process themselves. */
 export async function run(typed: readonly string[]): Promise<void> {
   reportOutputErrors();
   keepSecretsOffStderr();
@@ -65,7 +65,7 @@ export async function run(typed: readonly string[]): Promise<void> {
     const program = makeProgram(run);
     const { args, command } = arrange(program, typed);
     run.command = command;
-    // The nodes of a cluster have its variables, and it has spoken of them already.
+    // The nodes of `balsa cluster` inherit its variables, and it has already warned about them.
     const variables = process.env["BALSA_PARENT"] === undefined ? Object.keys(process.env) : [];
     for (const line of misspeltVariables(variables)) process.stderr.write(`balsa: ${line}\n`);
     program.hook("preAction", (_, action) => {
@@ -123,7 +123,7 @@ export function makeProgram(run: Run): Command {
     run.code = await cluster(flags);
   });
 
-  const doctor = program.command("doctor").description("say what is wrong with a node's directory, and what to do");
+  const doctor = program.command("doctor").description("report what is wrong with a node's directory, and what to do");
   addSettings(doctor.addOption(outputOption()), doctorSettings)
     .addHelpText("after", doctorHelp)
     .action(async (flags: Flags) => {
@@ -131,7 +131,7 @@ export function makeProgram(run: Run): Command {
       run.code = await runDoctor(flags);
     });
 
-  const recover = program.command("recover").description("go on with one node after a majority is lost for good");
+  const recover = program.command("recover").description("continue with one node after a majority is permanently lost");
   addSettings(
     recover.addOption(yesOption("do not ask before a new cluster begins")).addOption(outputOption()),
     recoverSettings,
@@ -171,7 +171,7 @@ function addCompletion(program: Command): void {
     });
 }
 
-/** Whoever forgot a value sees at once what the command takes. */
+/** Adds the command's usage to its error messages. */
 function adviseAfterErrors(command: Command, path = command.name()): void {
   const usage = command.commands.length === 0 ? `usage: ${path} ${command.usage()}; ` : "";
   command.showHelpAfterError(`(${usage}${path} --help explains it)`);

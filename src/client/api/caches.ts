@@ -1,6 +1,6 @@
 /**
  * @module
- * Cache groups: their values, and the groups themselves.
+ * Reads the values of cache groups, and manages the groups.
  */
 
 import { type CallOptions, idempotent, type WriteOptions } from "../call/call.ts";
@@ -15,19 +15,19 @@ import { arrayIn } from "./item.ts";
 /** Where the values of a group come from. */
 export type CacheSource =
   | { readonly store: { readonly prefix: KeyLike } }
-  /** A folder of an HTTP server, ending in `/`, that the nodes may ask. */
+  /** A base URL that ends in `/`. The nodes must allow it as an origin. */
   | { readonly origin: { readonly url: string } };
 
-/** Spans of time are text, as `"30s"`. */
+/** Durations are strings such as `"30s"`. */
 export interface CacheGroupOptions {
   readonly source: CacheSource;
-  /** Of keys and values in the memory of each node; default 64 MiB. */
+  /** The memory limit for keys and values on each node. Default 64 MiB. */
   readonly bytesMax?: number | undefined;
-  /** How long a value is fresh; default: until it is forgotten. */
+  /** How long a value is fresh. Default: until it is invalidated. */
   readonly ttl?: string | undefined;
-  /** How long after that it may be served while it is loaded anew. */
+  /** How long an expired value may still be served while it is reloaded. */
   readonly staleWhileRevalidate?: string | undefined;
-  /** How long the source may take; default `"5s"`. */
+  /** The time limit for loading from the source. Default `"5s"`. */
   readonly timeout?: string | undefined;
   /** Keeps an origin's responses only as long as RFC 9111 allows a shared cache; default false. */
   readonly followCacheControl?: boolean | undefined;
@@ -37,11 +37,11 @@ export interface CacheGroupOptions {
 
 export interface TypedValue {
   readonly value: Uint8Array;
-  /** The origin's, if the group has `passContentType`; otherwise `application/octet-stream`. */
+  /** The origin's content type if the group has `passContentType`; otherwise `application/octet-stream`. */
   readonly contentType: string;
 }
 
-/** A group as the node that answers has it: its settings, and its counters there. */
+/** A group's settings, and its counters on the node that responded. */
 export interface CacheGroupStatus {
   readonly name: string;
   readonly [field: string]: unknown;
@@ -57,13 +57,18 @@ export class CachedValues {
     this.#group = group;
   }
 
-  /** Undefined when the source does not have the key. */
+  /**
+   * Returns the value, or undefined if the source does not have the key.
+   *
+   * @example
+   * const bytes = await client.cache("images").get("logo.png");
+   */
   async get(key: KeyLike, options: CallOptions = {}): Promise<Uint8Array | undefined> {
     return (await this.#get("cache.get", key, options))?.value;
   }
 
   /**
-   * As `get`, with the value's media type.
+   * Like `get`, with the value's media type.
    *
    * @example
    * const logo = await client.cache("images").getWithType("logo.png");
@@ -86,7 +91,12 @@ export class CachedValues {
     });
   }
 
-  /** The value as text; throws a TypeError when it is not UTF-8. */
+  /**
+   * Returns the value as text. Throws a TypeError if it is not UTF-8.
+   *
+   * @example
+   * const html = await client.cache("pages").getText("index.html");
+   */
   async getText(key: KeyLike, options: CallOptions = {}): Promise<string | undefined> {
     const value = await this.get(key, options);
     try {
@@ -96,7 +106,12 @@ export class CachedValues {
     }
   }
 
-  /** Resolves when no node has the old value any more. Groups over the store need none of this. */
+  /**
+   * Invalidates a key, and resolves when no node has the old value. Groups backed by the store do this automatically.
+   *
+   * @example
+   * await client.cache("pages").forget("index.html");
+   */
   async forget(key: KeyLike, options: CallOptions = {}): Promise<void> {
     await about("cache.forget", key, async () => {
       checkKey(key);
@@ -108,7 +123,7 @@ export class CachedValues {
   }
 }
 
-/** The groups of the cluster. An unknown one is `NO_SUCH_GROUP`. */
+/** The cluster's cache groups. An unknown group fails with `NO_SUCH_GROUP`. */
 export class Caches {
   readonly #link: ClusterLink;
 
@@ -116,6 +131,12 @@ export class Caches {
     this.#link = link;
   }
 
+  /**
+   * Lists all groups.
+   *
+   * @example
+   * for (const group of await client.caches.list()) console.log(group.name);
+   */
   async list(options: CallOptions = {}): Promise<readonly CacheGroupStatus[]> {
     return await about("caches.list", undefined, async () => {
       checkCallOptions("caches.list", options);
@@ -123,6 +144,12 @@ export class Caches {
     });
   }
 
+  /**
+   * Returns one group's settings and counters.
+   *
+   * @example
+   * const group = await client.caches.get("users");
+   */
   async get(name: string, options: CallOptions = {}): Promise<CacheGroupStatus> {
     return await about("caches.get", name, async () => {
       checkCallOptions("caches.get", options);
@@ -130,7 +157,12 @@ export class Caches {
     });
   }
 
-  /** Makes the group on all nodes, or changes it: then it begins empty. */
+  /**
+   * Creates or changes the group on all nodes. A changed group starts empty.
+   *
+   * @example
+   * await client.caches.put("users", { source: { store: { prefix: "users/" } }, ttl: "5m" });
+   */
   async put(name: string, group: CacheGroupOptions, options: WriteOptions = {}): Promise<void> {
     await about("caches.put", name, async () => {
       const body = jsonBody(groupToWire(group));
@@ -140,7 +172,12 @@ export class Caches {
     });
   }
 
-  /** Ends the group on all nodes. */
+  /**
+   * Deletes the group on all nodes.
+   *
+   * @example
+   * await client.caches.delete("users");
+   */
   async delete(name: string, options: WriteOptions = {}): Promise<void> {
     await about("caches.delete", name, async () => {
       checkWriteOptions("caches.delete", options);
@@ -149,13 +186,13 @@ export class Caches {
   }
 }
 
-/** Throws a BalsaError `BAD_REQUEST` for what is no name. */
+/** Throws a BalsaError `BAD_REQUEST` for an invalid name. */
 function groupPath(name: string): string {
   checkName("the group", name);
   return `/cache/${encodeURIComponent(name)}`;
 }
 
-/** What is wrong with the rest is for the node to say. */
+/** Checks only the source; the node validates the other fields. */
 function groupToWire(group: CacheGroupOptions): object {
   if (!isObject(group) || !isObject(group.source)) throw refusal(`the group is ${shown(group)}, and needs a source`);
   const { source } = group;

@@ -1,6 +1,6 @@
 /**
  * @module
- * Reads the changes of a range into a bounded buffer, from whatever node serves them; none missed and none twice.
+ * Reads the changes of a range into a bounded buffer, from any node, without gaps or duplicates.
  */
 
 import { onAbort } from "../../base/async/abort.ts";
@@ -20,22 +20,22 @@ export interface FeedOptions {
   readonly since?: number | string | undefined;
   readonly signal?: AbortSignal | undefined;
   readonly patienceMs?: number | undefined;
-  /** The path asks for signs of life at least so often. */
+  /** The longest time without data from the node. The request path asks for keep-alives at least this often. */
   readonly maxAgeMs?: number | undefined;
-  /** Told when a node serves the feed, and when the connection ends. */
+  /** Called when a node starts serving the feed, and when the connection ends. */
   readonly onConnection?: ((isOpen: boolean) => void) | undefined;
-  /** The call of the program that its errors name. */
+  /** The client call that error messages name. */
   readonly about?: { readonly call: string; readonly given: unknown };
 }
 
-/** A node says something every 15 s at least. */
+/** A node sends something at least every 15 s. */
 const silenceMsMax = 40_000;
 const pauseMsMin = 50;
 const pauseMsMax = 2_000;
-/** What waits to be taken, at most, and the one change that exceeds a bound. */
+/** The buffer's limits. The last change may exceed them. */
 const bufferedChangesMax = 1_000;
 const bufferedLengthMax = 4 * 1024 * 1024;
-/** A connection from which nothing is taken is given back, and the feed resumes on another. */
+/** A connection is closed when the buffer stays full this long. The feed later resumes on a new one. */
 const idleMsMax = 10_000;
 
 interface Taker {
@@ -43,27 +43,29 @@ interface Taker {
   reject(cause: unknown): void;
 }
 
-/** Keeps no program running: who waits for a change and wants that holds the program. */
+/** Does not keep the process alive; a consumer that needs this calls `holdProcess`. */
 export class ChangeFeed {
-  /** The revision after which it gives changes, once a node has taken it. Nobody has to listen to its failure. */
+  /**
+   * Resolves with the revision after which changes are delivered, once a node accepts the watch. Need not be handled.
+   */
   readonly started: Promise<number>;
   readonly #link: ClusterLink;
   readonly #options: FeedOptions;
   readonly #place: Place;
   readonly #ending = new AbortController();
   #unlink: () => void = () => undefined;
-  /** The cluster whose revisions `#place` counts; undefined until the feed has a place. */
+  /** The cluster that `#position` refers to; undefined until the feed has a position. */
   #cluster: KnownCluster | undefined;
   readonly #buffer: { readonly change: Change; readonly length: number }[] = [];
   #bufferedLength = 0;
   #onRoom: (() => void) | undefined;
   readonly #takers: Taker[] = [];
-  /** Set once it has ended; `cause` is given to the first who asks then. */
+  /** Set when the feed ends. `cause` is thrown to the first consumer only. */
   #end: { cause?: unknown } | undefined;
   #onStarted: (revision: number) => void = () => undefined;
   #onNeverStarted: (cause: unknown) => void = () => undefined;
 
-  /** `path` is asked for at once, and what it throws is what the feed ends with. */
+  /** Calls `path` immediately. If it throws, the feed fails with that error. */
   constructor(link: ClusterLink, path: () => string, options: FeedOptions) {
     this.#link = link;
     this.#options = options;
@@ -80,7 +82,7 @@ export class ChangeFeed {
     }
   }
 
-  /** The next change; undefined when the feed has ended. Rejects once with what it failed with. */
+  /** Returns the next change, or undefined when the feed has ended. If the feed failed, rejects once with its error. */
   take(): Promise<Change | undefined> {
     const next = this.#buffer.shift();
     if (next !== undefined) {
@@ -95,7 +97,7 @@ export class ChangeFeed {
     });
   }
 
-  /** Ends it, and whoever waits for a change gets undefined. */
+  /** Ends the feed. Waiting consumers receive undefined. */
   close(): void {
     this.#drop();
     this.#finish({});
@@ -108,7 +110,7 @@ export class ChangeFeed {
       this.#finish({ cause: signal?.reason });
     });
     if (this.#end !== undefined) return;
-    // Writes of this client wait for its start: what is put after the call is not lost.
+    // This client's writes wait until the feed has started, so it sees every write made after the call.
     if (since === undefined) this.#link.writesFollow(this.started);
     else this.#bindTo(this.#link.cluster);
     this.#run(path).catch((cause: unknown) => this.#fail(cause));
@@ -137,7 +139,7 @@ export class ChangeFeed {
         try {
           this.#options.onConnection?.(true);
           for await (const event of eventsOf(stream, Math.min(silenceMsMax, this.#options.maxAgeMs ?? silenceMsMax))) {
-            // More may have come together with what the last taker was given.
+            // More events may have arrived together with the last consumer's change.
             if (this.#end !== undefined) return;
             failures = 0;
             wasServed = true;
@@ -171,7 +173,7 @@ export class ChangeFeed {
     const answer = await this.#link.openAs({ method: "GET", path, headers, signal, cluster, background: true });
     if (!("chunks" in answer)) {
       expectStatus(answer, 200);
-      throw new BalsaError("INTERNAL", "the node answered a watch with nothing");
+      throw new BalsaError("INTERNAL", "the node's response to a watch has no stream");
     }
     try {
       this.#place.begin(storeRevisionOf(answer));
@@ -186,7 +188,7 @@ export class ChangeFeed {
   }
 
   #onEvent(event: StreamEvent): void {
-    // Each id counts; an event whose id was there before is nothing new, whatever its kind.
+    // Every id advances the position. An event with an id that was already seen is a duplicate, whatever its kind.
     if (!this.#place.advance(event.id) || event.data === undefined || event.event === "lagged") return;
     const change = changeOf(event, event.data);
     const taker = this.#takers.shift();
@@ -199,7 +201,7 @@ export class ChangeFeed {
     return this.#buffer.length >= bufferedChangesMax || this.#bufferedLength >= bufferedLengthMax;
   }
 
-  /** Until half of the buffer is free, or the feed has ended. */
+  /** Waits until half of the buffer is free, or the feed has ended. */
   async #room(stream: OpenAnswer): Promise<void> {
     const idle = startBackgroundTimer(() => stream.close(), idleMsMax);
     await new Promise<void>((resolve) => {
@@ -218,7 +220,7 @@ export class ChangeFeed {
     if (this.#end !== undefined) return;
     this.#end = end;
     this.#onNeverStarted(
-      "cause" in end ? end.cause : new BalsaError("UNREACHABLE", "the watch was ended before it began"),
+      "cause" in end ? end.cause : new BalsaError("UNREACHABLE", "the watch was closed before it started"),
     );
     this.#unlink();
     this.#ending.abort();
@@ -238,10 +240,12 @@ export class ChangeFeed {
   }
 }
 
-/** Until the node ends the stream. Throws what the connection does, and when the node is silent for too long. */
+/**
+ * Yields events until the node ends the stream. Throws on a connection error, or if the node is silent for too long.
+ */
 async function* eventsOf(stream: OpenAnswer, silenceMs: number): AsyncGenerator<StreamEvent, void, void> {
   const reader = new EventStreamReader();
-  // Only while this side waits: a reader that takes its time is not the node's silence.
+  // The timeout runs only while waiting for data, so a slow consumer does not count as a silent node.
   for await (const line of linesOf(watchful(stream, silenceMs))) {
     const event = reader.take(line);
     if (event !== undefined) yield event;
@@ -260,5 +264,5 @@ async function* watchful(stream: OpenAnswer, silenceMs: number): AsyncGenerator<
 
 function lossOf(cause: unknown): unknown {
   if (cause instanceof BalsaError || !isError(cause)) return cause;
-  return new BalsaError("CONNECTION_LOST", `the watch broke off: ${cause.message}`);
+  return new BalsaError("CONNECTION_LOST", `the watch was interrupted: ${cause.message}`);
 }

@@ -1,6 +1,6 @@
 /**
  * @module
- * Changes as a watch gives them, read from a node's events.
+ * The changes that a watch delivers, parsed from a node's events.
  */
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
@@ -11,13 +11,13 @@ import { anyItemOf, type Item, itemOf, type KeyHead, objectOf } from "./item.ts"
 import { positionOf } from "./watch-position.ts";
 
 interface AnyChange {
-  /** The store revision of the change; those of one command share it. */
+  /** The store revision of the change. All changes of one command share it. */
   readonly revision: number;
-  /** Where the watch stands after this change: `since` of the next one. */
+  /** The watch's position after this change. Pass it as `since` to resume. */
   readonly id: string;
-  /** The whole key, with the watched prefix. */
+  /** The full key, including the watched prefix. */
   readonly key: Uint8Array;
-  /** What the key was before, when that was asked for and it was there. */
+  /** The key's previous state, if `previous` was requested and the key existed. */
   readonly previous?: Item;
 }
 
@@ -26,14 +26,14 @@ export type Change =
   | (AnyChange & { readonly kind: "put"; readonly item: Item })
   | (AnyChange & { readonly kind: "delete" });
 
-/** Throws a BalsaError `INTERNAL` for a kind that is unknown: it may be a change, and none is to be missed. */
+/** Throws a BalsaError `INTERNAL` for an unknown event kind: it may be a change, which must not be skipped. */
 export function changeOf({ id, event }: StreamEvent, data: string): Change {
   const fields = objectOf(parseJson(bytesOf(data)), "event");
   const revision = positionOf(id)?.revision ?? 0;
   const common = { revision, id, key: requiredBytesIn(fields, "key"), ...previousOf(fields) };
   if (event === "delete") return { ...common, kind: "delete" };
   if (event === "put") return { ...common, kind: "put", item: itemOf(fields) };
-  throw new BalsaError("INTERNAL", `the node sends events of a kind that is unknown: ${event}`);
+  throw new BalsaError("INTERNAL", `the node sends events of an unknown kind: ${event}`);
 }
 
 function previousOf({ prev }: JsonObject): { readonly previous?: Item } {

@@ -1,6 +1,6 @@
 /**
  * @module
- * A lease that is kept alive, and says when it can no longer be relied on.
+ * A lease that the client keeps alive, with a signal for when it can no longer be relied on.
  */
 
 import { onAbort } from "../../base/async/abort.ts";
@@ -17,7 +17,7 @@ export interface GrantedLease {
   readonly ttlMs: number;
 }
 
-/** Of the call that grants the lease; its signal does not end the lease later. */
+/** Options for the call that grants the lease. Its signal does not end the lease later. */
 export type HoldOptions = CallOptions;
 
 /** The requests for one lease, which only the cluster that granted it accepts. */
@@ -28,17 +28,17 @@ export interface LeaseCalls {
   readonly replaced: AbortSignal;
 }
 
-/** Asked for so often within its TTL, so that a few failures in a row do not lose it. */
+/** Keep-alives per TTL: enough that a few failures in a row do not lose the lease. */
 const keepAlivesPerTtl = 4;
-/** A lease of a year has a pulse, too. */
+/** Even a very long lease is renewed this often. */
 const keepAliveMsMax = 60_000;
 
 /**
- * Ended by `release`, or by `await using`.
+ * A lease that is kept alive until `release` or the end of an `await using`.
  *
- * This side takes it for lost as soon as the cluster may have ended it. That is one TTL after it sent the last renewal
- * that was answered, by this machine's monotonic clock. So a running process knows before the cluster ends the lease. A
- * paused or blocked one learns of it when it next reads `lost`.
+ * The client considers it lost as soon as the cluster may have expired it: one TTL after sending the last acknowledged
+ * keep-alive, by the local monotonic clock. So a running process knows before the cluster expires the lease. A paused
+ * or blocked one finds out when it next reads `lost`.
  */
 export class HeldLease implements AsyncDisposable {
   readonly id: string;
@@ -51,7 +51,7 @@ export class HeldLease implements AsyncDisposable {
   #expiry: Timer | undefined;
   #next: Timer | undefined;
 
-  /** `fromMs`: when the request that granted it was sent, by `performance.now()`. */
+  /** `sentAtMs`: when the grant request was sent, by `performance.now()`. */
   constructor(requests: LeaseCalls, { id, ttlMs }: GrantedLease, fromMs: number) {
     this.#requests = requests;
     this.id = id;
@@ -65,20 +65,34 @@ export class HeldLease implements AsyncDisposable {
   }
 
   /**
-   * Fires when the lease is lost; not when it is released. Its reason is a BalsaError `LEASE_NOT_FOUND`, or
-   * `UNAUTHENTICATED` if the token is no longer accepted. While the lease is held, a listener keeps the program
-   * running; the lease alone does not.
+   * Fires when the lease is lost, but not when it is released. Its reason is a BalsaError `LEASE_NOT_FOUND`, or
+   * `UNAUTHENTICATED` if the token is no longer accepted. While the lease is held, a listener keeps the process alive;
+   * the lease alone does not.
+   *
+   * @example
+   * lease.lost.addEventListener("abort", () => console.error(lease.lost.reason));
    */
   get lost(): AbortSignal {
     return this.#lost.signal;
   }
 
-  /** How long the lease surely lives, if nobody ends it on purpose; 0 when it is lost or released. */
+  /**
+   * How long the lease is certain to last unless it is revoked; 0 once it is lost or released.
+   *
+   * @example
+   * if (lease.remainingMs < 1_000) console.warn("the lease may expire soon");
+   */
   get remainingMs(): number {
     return this.#ended ? 0 : Math.max(0, this.#surelyUntilMs - performance.now());
   }
 
-  /** Ends the lease, and deletes its keys. Resolves when that is done; when it cannot be asked for, the TTL does it. */
+  /**
+   * Revokes the lease, which deletes its keys. If the request fails, this still resolves, and the lease expires by its
+   * TTL.
+   *
+   * @example
+   * await lease.release();
+   */
   async release(): Promise<void> {
     if (this.#ended) return;
     this.#end();
@@ -86,7 +100,7 @@ export class HeldLease implements AsyncDisposable {
     try {
       await this.#requests.revoke();
     } catch (cause) {
-      // It has ended, or nobody keeps it alive any more and it will.
+      // The lease has already ended, or will expire without keep-alives.
       if (!(cause instanceof BalsaError)) throw cause;
     }
   }
@@ -112,7 +126,7 @@ export class HeldLease implements AsyncDisposable {
       if (!(cause instanceof BalsaError)) return this.#lose(`keeping it alive failed: ${String(cause)}`);
       if (cause.code === "LEASE_NOT_FOUND") return this.#lose("it has ended");
       if (cause.code === "UNAUTHENTICATED") return this.#lose(withoutCall(cause), cause.code);
-      // Anything else may pass before its time is over.
+      // Any other error may clear before the lease expires.
     }
     if (!this.#ended) this.#plan();
   }
@@ -121,7 +135,7 @@ export class HeldLease implements AsyncDisposable {
     clearTimeout(this.#expiry);
     if (this.#ended) return;
     const waitMs = Math.max(0, this.#surelyUntilMs - performance.now());
-    // A timer cannot wait for longer; then it looks again.
+    // A timer cannot wait longer than `timerMsMax`; it is then set again.
     this.#expiry = startBackgroundTimer(() => this.#onExpiry(), Math.min(waitMs, timerMsMax));
   }
 
@@ -144,6 +158,6 @@ export class HeldLease implements AsyncDisposable {
     this.#ended = true;
     clearTimeout(this.#expiry);
     clearTimeout(this.#next);
-    this.#calls.abort(new BalsaError("LEASE_NOT_FOUND", `lease ${this.id} is held no more`));
+    this.#calls.abort(new BalsaError("LEASE_NOT_FOUND", `lease ${this.id} is no longer held`));
   }
 }

@@ -1,22 +1,22 @@
 /**
  * @module
- * Keys with what the store knows of them, read from a node's JSON.
+ * Keys with their metadata, parsed from a node's JSON.
  */
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { isObject, type JsonObject } from "../call/response.ts";
 import { bytesIn, requiredBytesIn } from "../support/bytes.ts";
 
-/** A key, and when it came to be what it is; without its value. */
+/** A key and its metadata, without its value. */
 export interface KeyHead {
   readonly key: Uint8Array;
-  /** The store revision at which the key came to be. */
+  /** The store revision at which the key was created. */
   readonly createRevision: number;
   /** The store revision of its last put. */
   readonly modRevision: number;
-  /** Puts since it came to be, from 1. */
+  /** The number of puts since the key was created, starting at 1. */
   readonly version: number;
-  /** The lease that it goes with; null when it stays. */
+  /** The id of the key's lease; null if it has none. */
   readonly lease: string | null;
 }
 
@@ -24,7 +24,7 @@ export interface Item extends KeyHead {
   readonly value: Uint8Array;
 }
 
-/** Throws a BalsaError `INTERNAL` for what is no item. */
+/** Throws a BalsaError `INTERNAL` for a malformed item. */
 export function headOf(value: unknown): KeyHead {
   const fields = objectOf(value, "item");
   const { lease } = fields;
@@ -37,12 +37,12 @@ export function headOf(value: unknown): KeyHead {
   };
 }
 
-/** Throws a BalsaError `INTERNAL` for what is no item, or one without a value. */
+/** Throws a BalsaError `INTERNAL` for a malformed item, or one without a value. */
 export function itemOf(value: unknown): Item {
   return { ...headOf(value), value: requiredBytesIn(objectOf(value, "item"), "value") };
 }
 
-/** With its value if it has one. */
+/** Parses an item, with its value if it has one. */
 export function anyItemOf(value: unknown): KeyHead | Item {
   const head = headOf(value);
   const bytes = bytesIn(objectOf(value, "item"), "value");
@@ -52,19 +52,19 @@ export function anyItemOf(value: unknown): KeyHead | Item {
 /** Throws a BalsaError `INTERNAL`. */
 export function objectOf(value: unknown, what: string): JsonObject {
   if (isObject(value)) return value;
-  throw new BalsaError("INTERNAL", `the answer's ${what} is not an object`);
+  throw new BalsaError("INTERNAL", `the response's ${what} is not an object`);
 }
 
 /** Throws a BalsaError `INTERNAL`. */
 export function numberIn(fields: JsonObject, name: string): number {
   const value = fields[name];
   if (typeof value === "number" && Number.isSafeInteger(value) && value >= 0) return value;
-  throw new BalsaError("INTERNAL", `the answer's ${name} is not a whole number`);
+  throw new BalsaError("INTERNAL", `the response's ${name} is not a whole number`);
 }
 
 /** Throws a BalsaError `INTERNAL`. */
 export function arrayIn(fields: JsonObject, name: string): readonly unknown[] {
   const value = fields[name];
   if (Array.isArray(value)) return value;
-  throw new BalsaError("INTERNAL", `the answer's ${name} is not a list`);
+  throw new BalsaError("INTERNAL", `the response's ${name} is not a list`);
 }

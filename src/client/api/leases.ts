@@ -1,6 +1,6 @@
 /**
  * @module
- * Leases: keys that go when nobody keeps them alive.
+ * Leases: a time to live for keys, renewed by keep-alives.
  */
 
 import { type CallOptions, idempotent, type WriteOptions } from "../call/call.ts";
@@ -17,13 +17,13 @@ import { type GrantedLease, HeldLease, type HoldOptions, type LeaseCalls } from 
 import { arrayIn, numberIn, objectOf } from "./item.ts";
 
 export interface Lease extends GrantedLease {
-  /** Until it ends, unless it is kept alive. A new leader gives every lease its whole TTL again. */
+  /** The time until it expires without a keep-alive. A new leader resets every lease to its full TTL. */
   readonly remainingMs: number;
-  /** What goes with it. */
+  /** The keys attached to the lease. */
   readonly keys: readonly Uint8Array[];
 }
 
-/** Unknown leases, and those that have ended, are `LEASE_NOT_FOUND`. */
+/** An unknown, expired or revoked lease fails with `LEASE_NOT_FOUND`. */
 export class Leases {
   readonly #link: ClusterLink;
 
@@ -31,7 +31,13 @@ export class Leases {
     this.#link = link;
   }
 
-  /** `ttl`: 1 s to a year, in milliseconds or as `"30s"`. */
+  /**
+   * Creates a lease. `ttl` is 1 s to a year, in milliseconds or as `"30s"`.
+   *
+   * @example
+   * const lease = await client.leases.grant("30s");
+   * await client.put("workers/a", "up", { lease: lease.id });
+   */
   async grant(ttl: number | string, options: WriteOptions = {}): Promise<GrantedLease> {
     return grantedOf(jsonAt(await this.#grant(ttl, options), 201));
   }
@@ -44,7 +50,12 @@ export class Leases {
     });
   }
 
-  /** Resolves when it has its whole TTL again. */
+  /**
+   * Resets the lease to its full TTL.
+   *
+   * @example
+   * await client.leases.keepAlive(lease.id);
+   */
   async keepAlive(id: string, options: CallOptions = {}): Promise<GrantedLease> {
     return await this.#keepAlive(id, options);
   }
@@ -58,6 +69,12 @@ export class Leases {
     });
   }
 
+  /**
+   * Returns a lease with its remaining time and its keys.
+   *
+   * @example
+   * const { remainingMs, keys } = await client.leases.get(lease.id);
+   */
   async get(id: string, options: ReadOptions = {}): Promise<Lease> {
     return await about("leases.get", id, async () => {
       checkReadOptions("leases.get", options);
@@ -65,7 +82,12 @@ export class Leases {
     });
   }
 
-  /** All of them, also those of keys that were put with a TTL. */
+  /**
+   * Lists all leases, including those of keys that were put with a TTL.
+   *
+   * @example
+   * for await (const lease of client.leases.list()) console.log(lease.id, lease.remainingMs);
+   */
   async *list(options: ReadOptions = {}): AsyncGenerator<Lease, void, void> {
     let cursor: unknown;
     let cluster: KnownCluster | undefined;
@@ -82,7 +104,12 @@ export class Leases {
     } while (typeof cursor === "string");
   }
 
-  /** Resolves when it has ended and its keys are deleted, in one command. */
+  /**
+   * Ends the lease and deletes its keys, in one command.
+   *
+   * @example
+   * await client.leases.revoke(lease.id);
+   */
   async revoke(id: string, options: WriteOptions = {}): Promise<void> {
     await this.#revoke(id, options);
   }
@@ -94,7 +121,14 @@ export class Leases {
     });
   }
 
-  /** A new lease that is kept alive until it is released or lost. `ttl` as that of `grant`. */
+  /**
+   * Grants a lease and keeps it alive until it is released or lost. `ttl` is as for `grant`.
+   *
+   * @example
+   * const lease = await client.leases.hold("10s");
+   * await client.put("workers/a", "up", { lease: lease.id });
+   * await lease.release();
+   */
   async hold(ttl: number | string, options: HoldOptions = {}): Promise<HeldLease> {
     const fromMs = performance.now();
     const answer = await this.#grant(ttl, options);
@@ -112,7 +146,7 @@ export class Leases {
   }
 }
 
-/** Throws a BalsaError `BAD_REQUEST` for what is no id. */
+/** Throws a BalsaError `BAD_REQUEST` for an invalid id. */
 function pathOf(id: string): string {
   checkName("the id", id);
   return `/lease/${encodeURIComponent(id)}`;

@@ -1,6 +1,6 @@
 /**
  * @module
- * Listings: pages of a range, and a whole range as a stream that goes on elsewhere when a node breaks off.
+ * Lists a range in pages, or as a stream that resumes on another node after a broken connection.
  */
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
@@ -18,18 +18,18 @@ import type { Answer, OpenAnswer } from "../transport/exchange.ts";
 import { arrayIn, headOf, type Item, itemOf, type KeyHead, numberIn } from "./item.ts";
 
 export interface Page<I> {
-  /** The store revision that the whole listing shows; a watch from it misses nothing. */
+  /** The store revision of the whole listing. A watch from it misses nothing. */
   readonly revision: number;
   readonly items: readonly I[];
-  /** Asks for the next page; absent on the last. */
+  /** The cursor for the next page; absent on the last. */
   readonly cursor?: string;
 }
 
 type Parse<I> = (value: unknown) => I;
 
-/** Streams of one listing that bring no item, in a row. */
+/** A listing fails after this many consecutive streams break before their first item. */
 const fruitlessMax = 3;
-/** Cursors whose cluster is remembered. Any other is taken for one of the current cluster. */
+/** The number of cursors whose cluster is remembered. Any other is assumed to belong to the current cluster. */
 const cursorsMax = 256;
 
 export class Listings {
@@ -86,8 +86,8 @@ export class Listings {
   }
 
   /**
-   * A stream that breaks off goes on behind the last item that came, as of the revision at which it began. It fails when
-   * that brings no item a few times in a row.
+   * A broken stream resumes after the last item received, at the original revision. It fails if several attempts in a
+   * row yield no item.
    */
   async *#stream<I extends KeyHead>(
     range: KeyRange,
@@ -120,7 +120,7 @@ export class Listings {
         if (cause instanceof BalsaError || !isError(cause)) throw named(cause, shape.call, range);
         fruitless = last === undefined ? fruitless + 1 : 0;
         if (fruitless === fruitlessMax)
-          throw named(new BalsaError("CONNECTION_LOST", `it broke off: ${cause.message}`), shape.call, range);
+          throw named(new BalsaError("CONNECTION_LOST", `the listing was interrupted: ${cause.message}`), shape.call, range);
       } finally {
         answer.close();
       }
@@ -141,7 +141,7 @@ export class Listings {
 }
 
 interface Shape<I> {
-  /** What the program called. */
+  /** The name of the client method, for error messages. */
   readonly call: "list" | "keys" | "listPage" | "keysPage";
   readonly values: boolean;
   readonly parse: Parse<I>;
@@ -154,7 +154,7 @@ function shapePairs({ order, limit }: ListOptions, values: boolean): string[] {
   return pairs;
 }
 
-/** What of the range follows that key in this order. */
+/** The part of the range that follows `key` in this order. */
 function behind(key: Uint8Array, range: KeyRange, order: Order): KeyRange {
   const { start, end } = edgesOf(range);
   if (order === "desc") return start === undefined ? { end: key } : { start, end: key };
@@ -169,7 +169,7 @@ function edgesOf(range: KeyRange): { readonly start?: KeyLike | undefined; reado
   return { ...(prefix.length === 0 ? {} : { start: prefix }), ...(end === undefined ? {} : { end }) };
 }
 
-/** The least key above all that begin so; undefined when there is none. */
+/** The smallest key above all keys with this prefix; undefined if there is none. */
 function afterPrefix(prefix: Uint8Array): Uint8Array | undefined {
   const at = prefix.findLastIndex((byte) => byte < 255);
   if (at < 0) return undefined;
@@ -180,5 +180,5 @@ function afterPrefix(prefix: Uint8Array): Uint8Array | undefined {
 
 function refusalOf(answer: Answer): BalsaError {
   expectStatus(answer, 200);
-  return new BalsaError("INTERNAL", "the node answered a stream with nothing");
+  return new BalsaError("INTERNAL", "the node's response to a listing has no stream");
 }

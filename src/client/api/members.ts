@@ -1,6 +1,6 @@
 /**
  * @module
- * The members of a cluster, as a client sees and changes them.
+ * Lists and changes the members of a cluster.
  */
 
 import { type JsonObject, successOf } from "../call/response.ts";
@@ -17,12 +17,12 @@ export interface Member {
   readonly raftAddr: string;
   readonly role: MemberRole;
   readonly leader: boolean;
-  /** Of a learner that is to vote once it has caught up. */
+  /** True for a learner that becomes a voter once it has caught up. */
   readonly joining: boolean;
 }
 
 export interface ListedMember extends Member {
-  /** How far its log is known to equal the leader's; null when no leader answered. */
+  /** The last index at which its log is known to match the leader's; null if no leader responded. */
   readonly matchIndex: number | null;
   /** Whether it has responded to the leader within an election timeout, and is neither stalled nor a lagging voter. */
   readonly healthy: boolean;
@@ -33,7 +33,7 @@ export interface NewMember {
   readonly httpAddr: string;
   readonly raftAddr: string;
   readonly role?: MemberRole;
-  /** Of the only data directory that shall be let in under this id; any when it is not given. */
+  /** Admits only the data directory with this incarnation under the id. Default: any. */
   readonly incarnation?: string;
 }
 
@@ -42,14 +42,14 @@ export interface MemberAddresses {
   readonly raftAddr?: string;
 }
 
-/** One request and its answer, whatever its status. */
+/** Sends one request and returns the response, whatever its status. */
 export type AskCluster = (
   method: "GET" | "POST" | "PATCH" | "DELETE",
   path: string,
   body?: JsonObject,
 ) => Promise<Answer>;
 
-/** Every call throws a BalsaError and nothing else; all of them may be sent again. */
+/** Every method throws only BalsaErrors, and is safe to call again. */
 export class Members {
   readonly #ask: AskCluster;
 
@@ -57,6 +57,12 @@ export class Members {
     this.#ask = ask;
   }
 
+  /**
+   * Lists all members with their health.
+   *
+   * @example
+   * for (const member of await client.members.list()) console.log(member.id, member.role);
+   */
   async list(): Promise<readonly ListedMember[]> {
     return await about("members.list", undefined, async () => {
       const { members } = successOf(await this.#ask("GET", "/cluster/members"));
@@ -65,8 +71,11 @@ export class Members {
   }
 
   /**
-   * Resolves once it is a member in the role that is asked for. `TIMEOUT` when it has not come to vote in time: it is a
-   * learner then, and becomes a voter by itself.
+   * Adds a member, and resolves once it has the requested role. `TIMEOUT` if it does not become a voter in time: it is
+   * then a learner, and is promoted automatically.
+   *
+   * @example
+   * await client.members.add({ id: "n4", httpAddr: "10.0.0.4:8091", raftAddr: "10.0.0.4:9091" });
    */
   async add(member: NewMember): Promise<Member> {
     return await about("members.add", member?.id, async () =>
@@ -74,19 +83,34 @@ export class Members {
     );
   }
 
-  /** Resolves once it is no member; a leader hands over first. */
+  /**
+   * Removes a member. A leader transfers leadership first.
+   *
+   * @example
+   * await client.members.remove("n4");
+   */
   async remove(id: string): Promise<void> {
     await about("members.remove", id, async () => successOf(await this.#ask("DELETE", pathOf(id))));
   }
 
-  /** Resolves once it votes. */
+  /**
+   * Promotes a learner, and resolves once it is a voter.
+   *
+   * @example
+   * await client.members.promote("n4");
+   */
   async promote(id: string): Promise<Member> {
     return await about("members.promote", id, async () =>
       memberOf(successOf(await this.#ask("POST", `${pathOf(id)}/promote`))),
     );
   }
 
-  /** Resolves once the cluster knows it there. */
+  /**
+   * Changes a member's addresses.
+   *
+   * @example
+   * await client.members.update("n4", { httpAddr: "10.0.0.5:8091", raftAddr: "10.0.0.5:9091" });
+   */
   async update(id: string, addresses: MemberAddresses): Promise<Member> {
     return await about("members.update", id, async () =>
       memberOf(successOf(await this.#ask("PATCH", pathOf(id), { ...addresses }))),
@@ -94,7 +118,7 @@ export class Members {
   }
 }
 
-/** Throws a BalsaError `BAD_REQUEST` for what is no id. */
+/** Throws a BalsaError `BAD_REQUEST` for an invalid id. */
 function pathOf(id: string): string {
   checkName("the id", id);
   return `/cluster/members/${encodeURIComponent(id)}`;

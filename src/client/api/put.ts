@@ -1,6 +1,6 @@
 /**
  * @module
- * Writes of one key, and the conditions under which they are made.
+ * Writes of one key, and their conditions.
  */
 
 import type { Call, WriteOptions } from "../call/call.ts";
@@ -9,18 +9,20 @@ import { lifeMsOf } from "../check/value.ts";
 import { bytesOf, type KeyLike, keyPath } from "../support/bytes.ts";
 
 /**
- * The write is made only if the key is not there, if it is, or if its last put has this revision (compare-and-set);
- * `PRECONDITION_FAILED` otherwise, and nothing has changed.
+ * Applies the write only if the key is absent, is present, or has this `modRevision` (compare-and-set). Otherwise it
+ * fails with `PRECONDITION_FAILED` and changes nothing.
  */
 export type Condition = "absent" | "present" | { readonly modRevision: number };
 
 export interface PutOptions extends WriteOptions {
   readonly condition?: Condition | undefined;
-  /** The key goes after so long, as `"30s"`, unless it is put again: 1 s to a year; not beside `ttlMs` or `lease`. */
+  /**
+   * Deletes the key after this time, as `"30s"`, unless it is put again: 1 s to a year. Excludes `ttlMs` and `lease`.
+   */
   readonly ttl?: string | undefined;
-  /** The same in milliseconds. */
+  /** Like `ttl`, in milliseconds. */
   readonly ttlMs?: number | undefined;
-  /** The key goes with this lease; `LEASE_NOT_FOUND` when there is none. */
+  /** Attaches the key to this lease. Fails with `LEASE_NOT_FOUND` if the lease does not exist. */
   readonly lease?: string | undefined;
 }
 

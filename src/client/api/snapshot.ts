@@ -1,6 +1,6 @@
 /**
  * @module
- * A backup of the whole store, as it comes from a node.
+ * Streams a backup of the whole store from a node.
  */
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
@@ -10,18 +10,24 @@ import type { ReadOptions } from "../call/range.ts";
 import type { OpenAnswer } from "../transport/exchange.ts";
 
 export interface SnapshotOptions extends Omit<ReadOptions, "revision"> {
-  /** Whether it holds the cluster's tokens too: names, rights and hashes, no secrets. Default false. */
+  /** Whether to include the cluster's tokens: names, permissions and hashes, but no secrets. Default false. */
   readonly tokens?: boolean;
 }
 
 /**
- * The bytes of a backup file, to be read once: `await pipeline(snapshot, createWriteStream(path))`. Reading throws
- * `CONNECTION_LOST` when they do not come whole.
+ * The bytes of a backup file, readable once: `await pipeline(snapshot, createWriteStream(path))`. Reading throws
+ * `CONNECTION_LOST` if the stream is incomplete.
  */
 export interface Snapshot extends AsyncIterable<Uint8Array> {
-  /** Of the store, as the backup has it. */
+  /** The store revision of the backup. */
   readonly revision: number;
-  /** Ends it, when it is not read to its end. */
+  /**
+   * Closes a backup that is not read to its end.
+   *
+   * @example
+   * const snapshot = await client.snapshot();
+   * if (snapshot.revision === lastBackupRevision) snapshot.close();
+   */
   close(): void;
 }
 
@@ -29,7 +35,7 @@ export async function openSnapshot(link: ClusterLink, options: SnapshotOptions):
   const answer = await link.open("/snapshot", options.tokens === true ? ["tokens=true"] : [], options);
   if (!("chunks" in answer)) {
     expectStatus(answer, 200);
-    throw new BalsaError("INTERNAL", "the node answered with nothing");
+    throw new BalsaError("INTERNAL", "the node's response has no stream");
   }
   return {
     revision: storeRevisionOf(answer),
@@ -44,7 +50,7 @@ async function* chunksOf(answer: OpenAnswer, signal: AbortSignal | undefined): A
   } catch (cause) {
     signal?.throwIfAborted();
     if (cause instanceof BalsaError || !isError(cause)) throw cause;
-    throw new BalsaError("CONNECTION_LOST", `snapshot: the backup broke off: ${cause.message}`);
+    throw new BalsaError("CONNECTION_LOST", `snapshot: the backup was interrupted: ${cause.message}`);
   } finally {
     answer.close();
   }

@@ -1,6 +1,6 @@
 /**
  * @module
- * The tokens of a cluster, as an administrator's client makes and revokes them.
+ * Creates, lists and revokes a cluster's tokens.
  */
 
 import { type JsonObject, successOf } from "../call/response.ts";
@@ -9,29 +9,29 @@ import { about } from "../support/refusal.ts";
 import type { AskCluster } from "./members.ts";
 
 export interface TokenRights {
-  /** Prefixes of keys; the empty one is every key. */
+  /** The key prefixes that the token may read. The empty prefix matches every key. */
   readonly read?: readonly string[];
   readonly write?: readonly string[];
-  /** Status, metrics and members. */
+  /** Permission to read status, metrics and members. */
   readonly observe?: boolean;
-  /** Everything. */
+  /** All permissions. */
   readonly admin?: boolean;
-  /** After which it is over, as `90d`; without it, never. */
+  /** The token's lifetime, as `90d`. By default it never expires. */
   readonly ttl?: string;
 }
 
 export interface TokenInfo {
   readonly name: string;
-  /** Prefixes that are not UTF-8 come as `{ prefixBase64 }`. */
+  /** Prefixes that are not UTF-8 are returned as `{ prefixBase64 }`. */
   readonly read: readonly (string | { readonly prefixBase64: string })[];
   readonly write: readonly (string | { readonly prefixBase64: string })[];
   readonly observe: boolean;
   readonly admin: boolean;
-  /** ISO 8601; null when it has no end. */
+  /** ISO 8601; null if the token never expires. */
   readonly expiresAt: string | null;
 }
 
-/** Every call throws a BalsaError and nothing else. */
+/** Every method throws only BalsaErrors. */
 export class Tokens {
   readonly #ask: AskCluster;
 
@@ -39,7 +39,12 @@ export class Tokens {
     this.#ask = ask;
   }
 
-  /** `token` is the secret: it is said this once, and stored nowhere. */
+  /**
+   * Creates a token. `token` in the result is the secret: it is returned only this once, and is not stored.
+   *
+   * @example
+   * const { token } = await client.tokens.create("app", { read: ["app/"], write: ["app/"], ttl: "90d" });
+   */
   async create(name: string, rights: TokenRights): Promise<TokenInfo & { readonly token: string }> {
     return await about("tokens.create", name, async () => {
       const fields = successOf(await this.#ask("POST", "/token", { name, ...rights }));
@@ -47,6 +52,12 @@ export class Tokens {
     });
   }
 
+  /**
+   * Lists all tokens, without their secrets.
+   *
+   * @example
+   * for (const { name, expiresAt } of await client.tokens.list()) console.log(name, expiresAt);
+   */
   async list(): Promise<readonly TokenInfo[]> {
     return await about("tokens.list", undefined, async () => {
       const { tokens } = successOf(await this.#ask("GET", "/token"));
@@ -54,7 +65,12 @@ export class Tokens {
     });
   }
 
-  /** Resolves once it is in force at the node that answered; others follow within a second. */
+  /**
+   * Revokes a token. Resolves once the responding node rejects it; the others follow within a second.
+   *
+   * @example
+   * await client.tokens.revoke("app");
+   */
   async revoke(name: string): Promise<void> {
     await about("tokens.revoke", name, async () => {
       checkName("the name", name);

@@ -1,6 +1,6 @@
 /**
  * @module
- * Transactions: what a program writes, what goes over the wire, and what comes back.
+ * The types of transactions and their results, and their JSON encoding.
  */
 
 import { type KeyRange, type Order, rangeFields } from "../call/range.ts";
@@ -12,8 +12,8 @@ import { anyItemOf, arrayIn, type Item, itemOf, type KeyHead, numberIn, objectOf
 export type CompareOperator = "=" | "!=" | "<" | ">";
 
 /**
- * What must hold of a key. One that does not exist has version and revisions 0; nothing holds of its value, "!="
- * included. Values are ordered by bytes.
+ * A condition on a key. A missing key has version and revisions 0, and every compare of its value is false, even "!=".
+ * Values are ordered by bytes.
  */
 export type Compare =
   | {
@@ -32,15 +32,15 @@ export type Compare =
 export interface PutOperation {
   readonly key: KeyLike;
   readonly value: KeyLike;
-  /** The key goes after so long, as `"30s"`: 1 s to a year; not beside `ttlMs` or `lease`. */
+  /** Deletes the key after this time, as `"30s"`: 1 s to a year. Excludes `ttlMs` and `lease`. */
   readonly ttl?: string | undefined;
-  /** The same in milliseconds. */
+  /** Like `ttl`, in milliseconds. */
   readonly ttlMs?: number | undefined;
   readonly lease?: string | undefined;
 }
 
 export type RangeOperation = KeyRange & {
-  /** By bytes; default `asc`. */
+  /** The byte order of keys. Default `asc`. */
   readonly order?: Order | undefined;
   /** 1 to 10 000, default 1000. */
   readonly limit?: number | undefined;
@@ -56,15 +56,15 @@ export type Operation =
   | { readonly txn: Transaction };
 
 /**
- * All or nothing, in one revision; later operations see what earlier ones did. At most 128 operations and 128 compares,
- * those of both branches and of nested transactions counted; no key changed twice along one way through it.
+ * Applied atomically in one revision; later operations see the effects of earlier ones. At most 128 operations and 128
+ * compares, counting both branches and nested transactions. No execution path may change a key twice.
  */
 export interface Transaction {
-  /** All of them must hold. None: they do. */
+  /** The compares, which must all be true. An empty list is true. */
   readonly if?: readonly Compare[] | undefined;
-  /** Done when they hold. */
+  /** Runs if all compares are true. */
   readonly then?: readonly Operation[] | undefined;
-  /** Done when one does not. */
+  /** Runs otherwise. */
   readonly else?: readonly Operation[] | undefined;
 }
 
@@ -77,19 +77,19 @@ export type OperationResult =
   | { readonly txn: { readonly succeeded: boolean; readonly results: readonly OperationResult[] } };
 
 export interface TransactionResult {
-  /** Whether all compares held. */
+  /** Whether all compares were true. */
   readonly succeeded: boolean;
-  /** The store's after the transaction. */
+  /** The store revision after the transaction. */
   readonly revision: number;
   /**
-   * Null only if the answer to a write was lost, and its results were too large (above 4 KiB, or above 1 MiB together
-   * with those of other writes under way) to be remembered for the repeated request. The changes were made. What was
-   * read has to be read again.
+   * Null only if the response to a write was lost, and its results were too large to store for the retry (above 4 KiB,
+   * or above 1 MiB together with those of other writes in flight). The changes were applied, but the reads must be
+   * repeated.
    */
   readonly results: readonly OperationResult[] | null;
 }
 
-/** Whether it changes nothing, whatever its compares say. */
+/** Whether no branch contains a write. */
 export function isReadOnly(transaction: Transaction): boolean {
   return [...(transaction.then ?? []), ...(transaction.else ?? [])].every(
     (operation) => "get" in operation || "range" in operation || ("txn" in operation && isReadOnly(operation.txn)),
@@ -129,7 +129,7 @@ function putToWire({ key, value, lease, ...life }: PutOperation): JsonObject {
   return { ...jsonField("key", key), ...jsonField("value", value), ttl, lease };
 }
 
-/** Throws a BalsaError `INTERNAL` for what is no result of a transaction. */
+/** Throws a BalsaError `INTERNAL` for a malformed result. */
 export function transactionResultOf(fields: JsonObject): TransactionResult {
   const results = fields["results"] === null ? null : arrayIn(fields, "results").map(operationResultOf);
   return { succeeded: fields["succeeded"] === true, revision: numberIn(fields, "revision"), results };

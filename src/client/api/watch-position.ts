@@ -1,11 +1,11 @@
 /**
  * @module
- * How far a watch has come: the ids of changes, and which of two comes first.
+ * A watch's position: the ids of changes, and their order.
  */
 
-/** What a watch is given again, it does not hand on again. */
+/** The id of the last change delivered, which filters out duplicates after a reconnect. */
 export class Place {
-  /** As `Last-Event-ID` takes it; undefined before a node has said where the watch begins. */
+  /** The value for `Last-Event-ID`; undefined until a node has reported where the watch starts. */
   id: string | undefined;
 
   constructor(since: number | string | undefined) {
@@ -16,7 +16,7 @@ export class Place {
     this.id ??= String(revision);
   }
 
-  /** The newest revision of which every change lies at or before this place. */
+  /** The newest revision whose changes all lie at or before this position. */
   get revision(): number {
     const { revision, ordinal } = (this.id === undefined ? undefined : positionOf(this.id)) ?? {
       revision: 0,
@@ -25,7 +25,7 @@ export class Place {
     return Number.isFinite(ordinal) ? Math.max(0, revision - 1) : revision;
   }
 
-  /** Whether this id is new, and not at or before where the watch stands. */
+  /** Moves to `id` if it is after the current position, and returns whether it was. */
   advance(id: string): boolean {
     const next = positionOf(id);
     if (next === undefined) return false;
@@ -38,11 +38,11 @@ export class Place {
 
 interface Position {
   readonly revision: number;
-  /** Of a change in its command, from 1; infinite at the command's end. */
+  /** The change's number within its command, from 1; infinite at the end of the command. */
   readonly ordinal: number;
 }
 
-/** Undefined for what is no id of a change. */
+/** Parses the id of a change; undefined if it is invalid. */
 export function positionOf(id: string): Position | undefined {
   const [, revision, ordinal] = /^(\d{1,16})(?:\.(\d{1,10}))?$/.exec(id) ?? [];
   if (revision === undefined) return undefined;

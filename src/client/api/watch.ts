@@ -1,6 +1,6 @@
 /**
  * @module
- * Watches: every change of a key or a range, in order, none missed and none twice, whatever node is asked.
+ * Watches: every change of a key or range, in order, without gaps or duplicates, from any node.
  */
 
 import { holdProgram } from "../../base/async/timer.ts";
@@ -15,12 +15,11 @@ import { ChangeFeed } from "./change-feed.ts";
 export type Watched = { readonly key: KeyLike } | KeyRange;
 
 /**
- * The changes, one at a time, from the moment of the call. `next` throws a BalsaError if the request is wrong, and
- * `COMPACTED` if the next changes are gone or the cluster was replaced. Then list again, and watch from that listing's
- * revision.
+ * An iterator over the changes since the call. `next` throws a BalsaError if the request is invalid, and `COMPACTED` if
+ * the next changes are compacted or the cluster was replaced. Then list again, and watch from that listing's revision.
  *
- * Slow readers lose nothing. Up to 1000 changes or 4 MiB wait here. Then the watch pauses, and resumes when they are
- * taken. It keeps the program running only while `next` or `started` is awaited.
+ * Slow readers lose nothing. Up to 1000 changes or 4 MiB are buffered; then the watch pauses until they are read. It
+ * keeps the process alive only while `next` or `started` is awaited.
  */
 export class Watch implements AsyncGenerator<Change, void, void> {
   readonly #feed: ChangeFeed;
@@ -33,8 +32,12 @@ export class Watch implements AsyncGenerator<Change, void, void> {
   }
 
   /**
-   * Resolves with the revision after which the watch gives changes, once a node has taken it. Rejects when the watch
-   * fails before that; nobody has to listen.
+   * Resolves with the revision after which changes are delivered, once a node has accepted the watch. Rejects if the
+   * watch fails first; that rejection need not be handled.
+   *
+   * @example
+   * const changes = client.watch({ key: "config" });
+   * const revision = await changes.started;
    */
   get started(): Promise<number> {
     const { started } = this.#feed;
@@ -46,6 +49,12 @@ export class Watch implements AsyncGenerator<Change, void, void> {
     return started;
   }
 
+  /**
+   * Waits for the next change.
+   *
+   * @example
+   * const { done, value: change } = await changes.next();
+   */
   async next(): Promise<IteratorResult<Change, void>> {
     const release = this.#isBackground ? undefined : holdProgram();
     try {
@@ -56,12 +65,23 @@ export class Watch implements AsyncGenerator<Change, void, void> {
     }
   }
 
-  /** Ends the watch, also before the first `next` and while one waits. */
+  /**
+   * Ends the watch, even before the first `next` or while one is pending.
+   *
+   * @example
+   * await changes.return();
+   */
   async return(): Promise<IteratorResult<Change, void>> {
     this.#feed.close();
     return { done: true, value: undefined };
   }
 
+  /**
+   * Ends the watch, and rejects with `cause`.
+   *
+   * @example
+   * await changes.throw(new Error("shutting down")).catch(console.error);
+   */
   async throw(cause: unknown): Promise<IteratorResult<Change, void>> {
     this.#feed.close();
     throw cause;

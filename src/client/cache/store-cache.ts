@@ -1,9 +1,9 @@
 /**
  * @module
- * Values of the store in the memory of a program: read through, loaded once at a time, and forgotten when they change.
+ * An in-process read-through cache of store values, with one load per key at a time and invalidation by a watch.
  *
- * The watch begins before anything is kept. A change is told after it was made, and what is loaded from then on reflects it.
- * So a kept value is at most as old as the watch is late. While the watch has no connection, nothing is kept.
+ * The watch starts before anything is cached. It reports a change after it was applied, and later loads reflect it. So
+ * a cached value is stale by at most the watch's delay. While the watch is disconnected, nothing is cached.
  */
 
 import { onAbort } from "../../base/async/abort.ts";
@@ -18,25 +18,25 @@ import { checkKey } from "../check/value.ts";
 import { bytesOf, type KeyLike } from "../support/bytes.ts";
 
 export interface StoreCacheOptions<Value> {
-  /** Stays the caller's to close, after the cache. */
+  /** The caller closes the client, after the cache. */
   readonly client: BalsaClient;
-  /** The keys that are cached begin with it; calls leave it out. Empty: all keys. */
+  /** The prefix of the cached keys, which calls omit. Empty: all keys. */
   readonly prefix: KeyLike;
-  /** Of keys and values in memory, as the store has them; default 64 MiB. */
+  /** The memory limit for keys and values, counted in their stored size. Default 64 MiB. */
   readonly bytesMax?: number;
-  /** How long a value is kept at most, even if no change is heard. Default 60 000. */
+  /** The longest time a value is cached, even if no change is reported. Default 60 000. */
   readonly ttlMs?: number;
-  /** What the program makes of a value, once for each load. Default: its bytes. */
+  /** Converts a value, once per load. By default the cache returns its bytes. */
   readonly parse?: (value: Uint8Array, key: KeyLike) => Value;
 }
 
 export interface StoreCacheCounts {
   readonly hits: number;
-  /** Asked the store. */
+  /** Reads from the store. */
   readonly loads: number;
-  /** Waited for the load of another. */
+  /** Calls that waited for another call's load. */
   readonly deduplicatedLoads: number;
-  /** Went to make room. */
+  /** Entries evicted to free memory. */
   readonly evictions: number;
   readonly entries: number;
   readonly bytes: number;
@@ -44,17 +44,24 @@ export interface StoreCacheCounts {
 
 const bytesMaxDefault = 64 * 1024 * 1024;
 const ttlMsDefault = 60_000;
-/** A node that is cut off, or stands still, is left after so long: nothing old is given for longer. */
+/** The watch leaves a partitioned or stalled node after this long, which bounds how stale a value can be. */
 const watchAgeMsMax = 10_000;
-/** A watch that fails, as when its place in the history is gone, begins anew after so long. */
+/** The delay before a failed watch restarts, for example after its position was compacted. */
 const pauseMs = 500;
 const plainText = /^[\0-\x7f]*$/;
 
-/** So that what `parse` made of a value may be null, too. */
+/** A wrapper, so that the result of `parse` may be null. */
 interface Parsed<Value> {
   readonly value: Value;
 }
 
+/**
+ * Caches the values under a key prefix in memory, and invalidates them when they change.
+ *
+ * @example
+ * const users = new StoreCache({ client, prefix: "users/", parse: (bytes) => JSON.parse(textOf(bytes)) });
+ * const ada = await users.get("ada");
+ */
 export class StoreCache<Value = Uint8Array> implements AsyncDisposable {
   readonly #options: StoreCacheOptions<Value>;
   readonly #prefix: Uint8Array;
@@ -63,7 +70,7 @@ export class StoreCache<Value = Uint8Array> implements AsyncDisposable {
   };
   readonly #cache: ReadThrough<Parsed<Value>>;
   readonly #ending = new AbortController();
-  /** Whether changes are heard from now on. */
+  /** Whether the watch is connected. */
   #isFollowing = false;
 
   constructor(options: StoreCacheOptions<Value>) {
@@ -75,12 +82,23 @@ export class StoreCache<Value = Uint8Array> implements AsyncDisposable {
     void this.#follow();
   }
 
+  /**
+   * The cache's counters and current size.
+   *
+   * @example
+   * const { hits, loads } = cache.counts;
+   */
   get counts(): StoreCacheCounts {
     const { entries, bytes } = this.#cache;
     return { ...this.#tally, entries, bytes };
   }
 
-  /** Undefined when the store does not have the key. */
+  /**
+   * Returns the value from memory or the store; undefined if the store does not have the key.
+   *
+   * @example
+   * const user = await cache.get("ada");
+   */
   async get(key: KeyLike, options: CallOptions = {}): Promise<Value | undefined> {
     const { signal, timeoutMs } = options;
     signal?.throwIfAborted();
@@ -99,17 +117,32 @@ export class StoreCache<Value = Uint8Array> implements AsyncDisposable {
     return loaded.value?.value;
   }
 
-  /** Writes to the store. This cache gives the new value from then on, others as soon as they hear of it. */
+  /**
+   * Writes to the store. This cache then returns the new value; other caches do once their watch reports it.
+   *
+   * @example
+   * await cache.put("ada", JSON.stringify({ name: "Ada" }));
+   */
   async put(key: KeyLike, value: KeyLike, options: PutOptions = {}): Promise<PutResult> {
     return await this.#write(key, (whole) => this.#options.client.put(whole, value, options));
   }
 
-  /** As `put`. */
+  /**
+   * Deletes the key from the store, with the same visibility as `put`.
+   *
+   * @example
+   * await cache.delete("ada");
+   */
   async delete(key: KeyLike, options: DeleteOptions = {}): Promise<DeleteResult> {
     return await this.#write(key, (whole) => this.#options.client.delete(whole, options));
   }
 
-  /** Stops to follow the store, and forgets everything. */
+  /**
+   * Stops the watch and empties the cache. The client stays open.
+   *
+   * @example
+   * cache.close();
+   */
   close(): void {
     this.#ending.abort();
     this.#setFollowing(false);
@@ -124,7 +157,7 @@ export class StoreCache<Value = Uint8Array> implements AsyncDisposable {
     try {
       return await write(this.#whole(key));
     } finally {
-      // After a failure, too: it may have been applied.
+      // Also after a failure: the write may have been applied.
       this.#cache.forget(nameOf(key));
     }
   }
@@ -160,7 +193,7 @@ export class StoreCache<Value = Uint8Array> implements AsyncDisposable {
         );
         for await (const { key } of changes) this.#cache.forget(latin1Of(key.subarray(this.#prefix.length)));
       } catch (cause) {
-        // What is wrong with the client or the store, its own calls say. Nodes of older releases know no age of a watch.
+        // Reads and writes report errors of the client or store. Nodes of older releases reject a watch's `maxAgeMs`.
         maxAgeMs = cause instanceof BalsaError && cause.code === "BAD_REQUEST" ? undefined : watchAgeMsMax;
       }
       this.#setFollowing(false);
@@ -168,14 +201,14 @@ export class StoreCache<Value = Uint8Array> implements AsyncDisposable {
     }
   }
 
-  /** Without a connection, changes are told late: nothing from before, or from meanwhile, may be given. */
+  /** Without a connection, changes are reported late, so nothing loaded before or during the gap may be served. */
   #setFollowing(isFollowing: boolean): void {
     this.#isFollowing = isFollowing && !this.#ending.signal.aborted;
     if (!this.#isFollowing) this.#cache.forgetAll();
   }
 }
 
-/** The load goes on for others who wait for it. */
+/** Rejects when the signal fires. The load continues for other callers. */
 function unlessAborted<Result>(loading: Promise<Result>, signal: AbortSignal | undefined): Promise<Result> {
   if (signal === undefined) return loading;
   return new Promise((resolve, reject) => {
@@ -184,7 +217,7 @@ function unlessAborted<Result>(loading: Promise<Result>, signal: AbortSignal | u
   });
 }
 
-/** A character a byte: text and bytes of one key have one name. */
+/** The cache key, one character per byte, so that a key has the same one as text and as bytes. */
 function nameOf(key: KeyLike): string {
   if (typeof key === "string" && plainText.test(key)) return key;
   return latin1Of(bytesOf(key));

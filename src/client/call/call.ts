@@ -1,6 +1,6 @@
 /**
  * @module
- * What a call to the cluster is, and which of its failures allow to send it again.
+ * The description of a call to the cluster, and the rules for retrying it.
  */
 
 import type { BalsaError } from "../../base/errors/balsa-error.ts";
@@ -9,21 +9,20 @@ import type { Exchange } from "../transport/exchange.ts";
 import { clusterIdHeader, type KnownCluster } from "./known-cluster.ts";
 import { freshKey, type Repetition, type WriteNames } from "./write-names.ts";
 
-/** What every call of the client takes. */
+/** Options that every call accepts. */
 export interface CallOptions {
   /**
-   * Ends the call, which then throws the signal's reason. A write that is ended so may have been applied, or may be
-   * yet.
+   * Cancels the call, which then throws the signal's reason. A cancelled write may have been applied, or may still be.
    */
   readonly signal?: AbortSignal | undefined;
-  /** Of the whole call, over however many nodes: 1 to 60 000. The client's own when not given. */
+  /** The time limit for the whole call, retries included: 1 to 60 000. Default: the client's `timeoutMs`. */
   readonly timeoutMs?: number | undefined;
 }
 
 export interface WriteOptions extends CallOptions {
   /**
-   * Names this write. If any client sends it again under the same key within 10 minutes, it is applied once and answered
-   * with its first outcome. 1 to 128 visible ASCII characters. Default: the client names the write itself.
+   * Identifies this write. If any client sends it again with the same key within 10 minutes, it is applied once and
+   * returns its first result. 1 to 128 visible ASCII characters. Default: the client generates a request id.
    */
   readonly idempotencyKey?: string | undefined;
 }
@@ -33,18 +32,18 @@ export interface Call extends CallOptions {
   readonly path: string;
   readonly body?: Uint8Array;
   readonly headers?: Readonly<Record<string, string>>;
-  /** Whether the program may end while it is under way. Default false. */
+  /** Whether the process may exit while the call is in flight. Default false. */
   readonly background?: boolean | undefined;
-  /** Whether it waits behind no other call of the client, since something is lost when it comes late. Default false. */
+  /** Whether the call bypasses the client's concurrency limit, because a delay would do harm. Default false. */
   readonly urgent?: boolean | undefined;
   /** Whether the node holds the request until something else has happened, as with `minRevision`. Default false. */
   readonly waits?: boolean | undefined;
   readonly repetition: Repetition;
-  /** Names the write when its turn has come; it may be repeated as that says then. */
+  /** Assigns the write a request id just before it is sent, which replaces `retryPolicy`. */
   readonly names?: WriteNames | undefined;
-  /** Waited for before the call is sent, though not for all of its time. */
+  /** Awaited before the call is sent, for at most half of its timeout. */
   readonly follows?: Promise<unknown> | undefined;
-  /** The only cluster in which the call has a meaning. Once that is replaced, the call fails with `COMPACTED`. */
+  /** The only cluster in which the call is valid. Once that is replaced, the call fails with `COMPACTED`. */
   readonly cluster?: KnownCluster | undefined;
   /** The revision that the node must have applied before it reads. */
   readonly minRevision?: number | undefined;
@@ -56,7 +55,7 @@ export const read: Repetition = { kind: "read" };
 export const once: Repetition = { kind: "once" };
 export const idempotent: Repetition = { kind: "idempotent" };
 
-/** Failures that another node, or the same one a little later, may not have. */
+/** Errors that may not occur on another node, or on the same node a little later. */
 const passing: ReadonlySet<ErrorCode> = new Set([
   "NO_LEADER",
   "OVERLOADED",
@@ -68,7 +67,7 @@ const passing: ReadonlySet<ErrorCode> = new Set([
   "CONNECTION_LOST",
 ] satisfies ErrorCode[]);
 
-/** Whether another node, or the same one a little later, may serve what failed like this. */
+/** Whether another node, or the same one a little later, may serve a request that failed with this error. */
 export function isPassing({ code }: BalsaError): boolean {
   return passing.has(code);
 }
@@ -79,11 +78,11 @@ export function mayRepeat({ kind }: Repetition, error: BalsaError): boolean {
 }
 
 /**
- * The next repetition, after a failure that allows one.
+ * The retry policy for the next attempt, after a retryable error.
  *
- * The cluster has a bounded room for sessions, and another for keys. If it has none for what the client made up, a write of a
- * session goes on under a key, and one with a key without it: then it is sent once only. This needs that no earlier attempt
- * may have been applied.
+ * The cluster has limited capacity for sessions and for idempotency keys. When it is overloaded, a numbered write falls
+ * back to a generated key, and a write with a generated key falls back to `once`. That is safe only if no earlier
+ * attempt may have been applied.
  */
 export function after(repetition: Repetition, error: BalsaError, inDoubt: boolean): Repetition {
   if (error.code !== "OVERLOADED" || inDoubt) return repetition;
@@ -91,14 +90,14 @@ export function after(repetition: Repetition, error: BalsaError, inDoubt: boolea
   return repetition.kind === "keyed" && repetition.own ? once : repetition;
 }
 
-/** What a command itself was refused for: under its key, the same for each time that it was sent. */
+/** Errors that result from executing the command. Every attempt with the same request id gets the same one. */
 const outcomesOfCommands: ReadonlySet<ErrorCode> = new Set([
   "PRECONDITION_FAILED",
   "LEASE_NOT_FOUND",
   "COMPACTED",
 ] satisfies ErrorCode[]);
 
-/** Whether this refusal also settles an earlier attempt of which nothing is known. */
+/** Whether this error also decides an earlier attempt whose outcome is unknown. */
 export function settles({ kind }: Repetition, error: BalsaError): boolean {
   return kind === "read" || ((kind === "keyed" || kind === "numbered") && outcomesOfCommands.has(error.code));
 }
@@ -117,7 +116,7 @@ export function expectationFields(call: Call, current: KnownCluster): Readonly<R
   return fields;
 }
 
-/** What tells the cluster which write it is. */
+/** The headers that carry a write's request id. */
 export function nameFields(repetition: Repetition): Readonly<Record<string, string>> {
   if (repetition.kind === "keyed") return { "idempotency-key": repetition.key };
   if (repetition.kind === "numbered") return { "balsa-session": repetition.session.placeOf(repetition.number) };

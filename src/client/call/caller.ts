@@ -1,6 +1,6 @@
 /**
  * @module
- * Brings calls to the cluster: from node to node, within one deadline, again where that is safe.
+ * Sends calls to the cluster, with failover and safe retries within one deadline.
  */
 
 import { Semaphore } from "../../base/async/semaphore.ts";
@@ -27,19 +27,19 @@ export interface CallerOptions {
   readonly transport: Transport;
   readonly endpoints: Endpoints;
   readonly timeoutMs: number;
-  /** How often a call goes through all endpoints, at most. */
+  /** The maximum number of passes over all endpoints for one call. */
   readonly roundsMax: number;
-  /** What the nodes are shown, and nobody else. */
+  /** The bearer token. It is sent only to the endpoints. */
   readonly token: string | undefined;
 }
 
-/** How long the client waits beyond the time that it gives the node. */
+/** How much longer the client waits than the timeout that it sends to the node. */
 const graceMs = 500;
 export const timeoutMsMax = 60_000;
-/** A node is given at least so long, if the call has it. */
+/** The minimum timeout of one attempt, if the call has that much time left. */
 const shareMsMin = 1_000;
 const redirectsMax = 3;
-/** Calls under way at once, each on a connection of its own. More of them store no more in a second. */
+/** The limit of calls in flight, each on its own connection. More would not raise the write throughput. */
 const callsMax = 128;
 /** A call that waits by design counts towards `callsMax` only this long: what it waits for may be queued behind it. */
 const waitingCountsMs = 250;
@@ -74,8 +74,8 @@ export class Caller {
   }
 
   /**
-   * The answer of the first node that has one, a refusal too. Throws a BalsaError when no node has one in time, and the
-   * reason of the call's signal.
+   * Returns the first final response, which may be an error response. Throws a BalsaError if no node sends one in time,
+   * or the reason of the call's signal.
    */
   async call(call: Call): Promise<Answer> {
     const deadline = this.#deadlineOf(call);
@@ -83,7 +83,7 @@ export class Caller {
     const waits = call.waits === true || (call.minRevision ?? 0) > 0;
     const places = waits ? this.#waitingPlaces : this.#places;
     if (!places.tryAcquire() && !(await places.acquireWithin(deadline - performance.now(), call.signal))) {
-      const detail = `no time was left to ask a node: ${callsMax} other calls of this client were under way`;
+      const detail = `timed out before the request was sent: ${callsMax} other calls of this client were in flight`;
       throw new BalsaError("TIMEOUT", detail, "not-applied");
     }
     let hasPlace = true;
@@ -100,12 +100,12 @@ export class Caller {
     }
   }
 
-  /** As `call`, and a 200 is left open to be read as it comes. The signal ends that too. */
+  /** Like `call`, but leaves the body of a 200 open for streaming. The signal also cancels the stream. */
   async open(call: Call): Promise<Answer | OpenAnswer> {
     return await this.#run(call, this.#deadlineOf(call), openExchange);
   }
 
-  /** Asks this endpoint, and no other. */
+  /** Sends the call to this endpoint only. */
   async callAt(endpoint: URL, call: Call): Promise<Answer> {
     const timeoutMs = checkedTimeout(call.timeoutMs ?? this.#timeoutMs);
     const current = this.#transport.tokenSource === undefined ? call : await this.#withCurrentToken(call);
@@ -169,16 +169,16 @@ export class Caller {
         throw replacedError(call, cluster, failures.doubt, mayBeApplied);
       }
       if (call.isMonotonic === true && error !== undefined && sentTo.replaced.aborted) {
-        // The read asked for a revision of the earlier cluster. It starts over without that.
+        // The read required a revision of the previous cluster. It starts over without that requirement.
         attempt -= 1;
         pauseMs = 0;
         continue;
       }
       const isForgotten = hasSessionEnded(repetition, error);
-      // Nobody can say any more what became of the earlier attempt.
+      // The outcome of the earlier attempt can no longer be determined.
       if (isForgotten && failures.doubt !== undefined && error?.code === "SESSION_EXPIRED") throw failures.doubt;
       if (isForgotten && failures.doubt === undefined) {
-        // The node cannot know whether it is a repeat. It is none, so it was not applied: it goes again at once.
+        // The node cannot tell whether this is a retry. It is not, so it was not applied: resend it immediately.
         repetition = freshKey();
         attempt -= 1;
         pauseMs = 0;
@@ -193,7 +193,7 @@ export class Caller {
       const roundEnds = (attempt + 1) % count === 0;
       pauseMs = roundEnds ? pauseAfter((attempt + 1) / count, answer) : 0;
     }
-    throw failures.verdict(this.closed ? "this client is closed" : "no time was left to ask a node");
+    throw failures.verdict(this.closed ? "this client is closed" : "timed out before the request was sent");
   }
 
   async #follow(follows: Promise<unknown>, { signal, timeoutMs = this.#timeoutMs }: Call): Promise<void> {
@@ -208,7 +208,7 @@ export class Caller {
       this.clusters.observe(answer, sentTo);
       const error = answer.status >= 400 && "body" in answer ? errorOf(answer) : undefined;
       if (error === undefined || !mayRepeat(call.repetition, error)) this.#endpoints.prefer(index);
-      return { kind: "answered", answer, error };
+      return { kind: "responded", answer, error };
     } catch (cause) {
       if (!(cause instanceof BalsaError)) throw cause;
       if (isPassing(cause)) this.#endpoints.avoid(index);
@@ -273,20 +273,20 @@ export class Caller {
 }
 
 interface Times {
-  /** How long this node may take. */
+  /** The timeout of this attempt. */
   readonly shareMs: number;
-  /** How long the call may take from now. */
+  /** The time until the call's deadline. */
   readonly leftMs: number;
 }
 
-/** The error is that of an answer that is no success, or why there is none. */
+/** The result of one attempt. `error` is that of an error response, or the reason why there is no response. */
 type Ended<A> =
-  | { readonly kind: "answered"; readonly answer: A; readonly error: BalsaError | undefined }
+  | { readonly kind: "responded"; readonly answer: A; readonly error: BalsaError | undefined }
   | { readonly kind: "failed"; readonly answer: undefined; readonly error: BalsaError };
 
 /**
- * Whether the node does not know the session in which the write has its number. No other write is sent in it then. The
- * cluster has forgotten it. Or the node knows of no sessions at all: it has just started, or the cluster was restored.
+ * Whether the node does not know the write's session; if so, closes the session for further writes. Either the cluster
+ * has dropped it, or the node knows no sessions at all: it has just started, or the cluster was restored.
  */
 function hasSessionEnded(repetition: Repetition, error: BalsaError | undefined): boolean {
   if (repetition.kind !== "numbered") return false;
@@ -303,7 +303,9 @@ function replacedError(call: Call, cluster: KnownCluster, doubt?: BalsaError, ma
   return new BalsaError("COMPACTED", why, mayBeApplied ? "unknown" : "not-applied");
 }
 
-/** What a call ends with that is not sent again; `doubt` is why an earlier attempt may have been applied. */
+/**
+ * Returns or throws the result of the last attempt. `uncertainError` is from an earlier one that may have been applied.
+ */
 function settled<A>(ended: Ended<A>, repetition: Repetition, doubt: BalsaError | undefined): A {
   const { error } = ended;
   if (error !== undefined && doubt !== undefined && !settles(repetition, error)) {
@@ -313,9 +315,9 @@ function settled<A>(ended: Ended<A>, repetition: Repetition, doubt: BalsaError |
   return ended.answer;
 }
 
-/** Why a call has not come to an end yet. */
+/** The errors of a call's attempts so far. */
 class Failures {
-  /** The first failure that leaves open whether the call was applied. */
+  /** The first error after which the write may have been applied. */
   doubt: BalsaError | undefined;
   #answered: BalsaError | undefined;
   #silent: BalsaError | undefined;
@@ -328,7 +330,7 @@ class Failures {
     else this.#silent = error;
   }
 
-  /** What the whole call is told: first that it may have been applied, then what a node said, then how nodes are silent. */
+  /** The error for the whole call. In order of preference: an unknown outcome, a node's error, a connection error. */
   verdict(otherwise: string): BalsaError {
     const known = this.doubt ?? this.#answered ?? this.#silent;
     return known ?? new BalsaError("UNREACHABLE", [...this.#unreachable].join("; ") || otherwise);
@@ -341,7 +343,7 @@ function uncertainty(cause: ExchangeError, endpoint: URL): BalsaError {
   return new BalsaError(cause.timedOut ? "TIMEOUT" : "CONNECTION_LOST", detail);
 }
 
-/** Twice as long after each round, by chance up to half of it less, so that clients do not come back all at once. */
+/** Exponential backoff per round, reduced by up to half at random so that clients do not all retry at once. */
 function pauseAfter(rounds: number, answer: Answer | OpenAnswer | undefined): number {
   const wanted = Number(answer?.headers.get("retry-after") ?? 0) * 1000;
   const backOffMs = Math.min(pauseMsMin * 2 ** (rounds - 1), pauseMsMax);

@@ -1,6 +1,6 @@
 /**
  * @module
- * What the families of operations share: how they ask, what they make of refusals, and the newest revision that was
+ * The request layer under all client operations: sends reads and writes, maps errors, and tracks the newest revision
  * seen.
  */
 
@@ -16,9 +16,9 @@ import { errorOf, type JsonObject, jsonObjectOf, revisionIn } from "./response.t
 import { type Repetition, WriteNames } from "./write-names.ts";
 
 export interface LinkOptions {
-  /** Whether reads are answered no older than what this client has seen. */
+  /** Whether reads are monotonic: never older than the newest revision that this client has seen. */
   readonly session: boolean;
-  /** Whether writes get a name that makes them safe to send again. */
+  /** Whether writes get a request id that makes them safe to retry. */
   readonly repeatWrites: boolean;
 }
 
@@ -28,7 +28,7 @@ export class ClusterLink {
   readonly #caller: Caller;
   readonly #options: LinkOptions;
   readonly #names: WriteNames | undefined;
-  /** Settles when all watches have begun that were asked for. */
+  /** Settles when all requested watches have started. */
   #watchesBegin: Promise<unknown> | undefined;
 
   constructor(caller: Caller, options: LinkOptions) {
@@ -37,7 +37,7 @@ export class ClusterLink {
     this.#names = options.repeatWrites ? new WriteNames(() => this.#openSession()) : undefined;
   }
 
-  /** Whether no call will ever be answered again. */
+  /** Whether the client is closed. */
   get closed(): boolean {
     return this.#caller.closed;
   }
@@ -51,17 +51,17 @@ export class ClusterLink {
     return this.#caller.clusters.of(answer);
   }
 
-  /** The answer, whatever its status. `path` is without the level. */
+  /** Returns the response, whatever its status. `path` does not include the read level. */
   async read(path: string, pairs: readonly string[], options: ReadOptions, more: ReadExtras = {}): Promise<Answer> {
     return this.#seen(await this.#caller.call(this.#readCall(path, pairs, options, more)));
   }
 
-  /** A read that takes no level. */
+  /** A read without a read level. */
   async get(path: string, { signal, timeoutMs }: CallOptions, more: Pick<Call, "waits"> = {}): Promise<Answer> {
     return await this.ask({ method: "GET", path, ...more, ...this.freshness({}), signal, timeoutMs });
   }
 
-  /** As `read`, and a success is left open. */
+  /** Like `read`, but leaves a successful response open for streaming. */
   async open(
     path: string,
     pairs: readonly string[],
@@ -71,20 +71,17 @@ export class ClusterLink {
     return this.#seen(await this.#caller.open(this.#readCall(path, pairs, options, more)));
   }
 
-  /** A call that changes nothing, as it is. */
+  /** Sends a read-only call unchanged. */
   async ask(call: Omit<Call, "repetition">): Promise<Answer> {
     return this.#seen(await this.#caller.call({ ...call, repetition: read }));
   }
 
-  /** As `ask`, and a success is left open. */
+  /** Like `sendRead`, but leaves a successful response open for streaming. */
   async openAs(call: Omit<Call, "repetition">): Promise<Answer | OpenAnswer> {
     return this.#seen(await this.#caller.open({ ...call, repetition: read }));
   }
 
-  /**
-   * Lets writes that are called from now on wait for the start of a watch, so that it misses none of them. They wait for
-   * a limited time only.
-   */
+  /** Makes later writes wait, for a limited time, until a watch has started, so that it misses none of them. */
   writesFollow(started: Promise<unknown>): void {
     const begun = sleep(followMsMax, undefined, { background: true, until: started });
     const all = Promise.all([this.#watchesBegin, begun]).then(() => {
@@ -93,7 +90,7 @@ export class ClusterLink {
     this.#watchesBegin = all;
   }
 
-  /** The answer to a write, under the key that it is given or one of its own. */
+  /** Sends a write with the caller's idempotency key or a generated request id. */
   async write(call: Omit<Call, "repetition">, options: WriteOptions): Promise<Answer> {
     const { idempotencyKey: key, signal, timeoutMs } = options;
     const repetition: Repetition = key === undefined ? once : { kind: "keyed", key, own: false };
@@ -103,8 +100,8 @@ export class ClusterLink {
   }
 
   /**
-   * Fails where a proxy, or a browser, does not let the field pass by which writes are named. A browser then says nothing
-   * more than that the connection failed, so it is not asked again at once.
+   * Fails if a proxy or a browser blocks the `Balsa-Session` header. A browser reports only a failed connection, so the
+   * request is not retried immediately.
    */
   async #openSession(): Promise<string> {
     const headers = { "balsa-session": "new" };
@@ -118,9 +115,9 @@ export class ClusterLink {
     return this.#seen(await this.#caller.call(call));
   }
 
-  /** What a read may not be older than. */
+  /** The freshness requirements of a read. */
   freshness({ minRevision, revision }: ReadOptions): Pick<Call, "minRevision" | "isMonotonic"> {
-    // What was at a revision does not change any more.
+    // Data at a fixed revision never changes.
     return { minRevision, isMonotonic: this.#options.session && revision === undefined };
   }
 
@@ -144,15 +141,15 @@ export function jsonBody(value: unknown): Uint8Array {
   return bytesOf(JSON.stringify(value));
 }
 
-/** The answer, when it has this status; throws what it says otherwise. */
+/** Returns the response if it has this status; otherwise throws its error. */
 export function expectStatus(answer: Answer, status: number): Answer {
   if (answer.status === status) return answer;
   throw answer.status >= 400
     ? errorOf(answer)
-    : new BalsaError("INTERNAL", `the node answered ${answer.status}, and not ${status}`);
+    : new BalsaError("INTERNAL", `the node responded ${answer.status} instead of ${status}`);
 }
 
-/** The JSON object of a success; throws what the answer says otherwise. */
+/** The JSON body of a response with this status. Throws the error of any other response. */
 export function jsonAt(answer: Answer, status = 200): JsonObject {
   return jsonObjectOf(expectStatus(answer, status));
 }

@@ -1,7 +1,7 @@
 /**
  * @module
- * Which cluster answers at the endpoints. A restored or newly bootstrapped one has another id, and the revisions and lease
- * ids of its predecessor mean nothing there.
+ * Tracks which cluster serves the endpoints. A restored or newly bootstrapped one has another id, and the revisions and
+ * lease ids of its predecessor are meaningless there.
  */
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
@@ -13,7 +13,7 @@ type ResponseHead = Pick<Answer, "headers">;
 
 /** One cluster, from the client's first response from it until a response from another. */
 export class KnownCluster {
-  /** Undefined until a response has had one. Nodes of older releases send none. */
+  /** Undefined until a response has carried it. Nodes of older releases send none. */
   id: string | undefined;
   /** The newest store revision of its responses; 0 before the first. */
   revision = 0;
@@ -48,8 +48,8 @@ export class ClusterTracker {
   }
 
   /**
-   * Takes note of a response. `sentTo` was current when the request left: a response that was in flight during a change
-   * may come from the earlier cluster, and does not change it back.
+   * Records a response's cluster id. `sentTo` was current when the request was sent: a response that was in flight
+   * during a change may come from the earlier cluster, and does not undo the change.
    */
   observe(response: ResponseHead, sentTo: KnownCluster): void {
     const before = this.#current;

@@ -1,15 +1,12 @@
 /**
  * @module
- * Ranges of keys, ordered by bytes, and how a read of them asks.
+ * Key ranges in byte order, read options, and their encoding in requests.
  */
 
 import { jsonField, type KeyLike, queryPair } from "../support/bytes.ts";
 import type { CallOptions } from "./call.ts";
 
-/**
- * The keys with a prefix (`""` is all of them), or those from `start` on and before `end`; without one of the two, to
- * that end of the store.
- */
+/** The keys with a prefix (`""` matches all), or those in `[start, end)`. A missing bound leaves that side open. */
 export type KeyRange =
   | { readonly prefix: KeyLike; readonly start?: never; readonly end?: never }
   | { readonly start: KeyLike; readonly end?: KeyLike | undefined; readonly prefix?: never }
@@ -17,17 +14,21 @@ export type KeyRange =
 
 export type Order = "asc" | "desc";
 
-/** By cost: `stale` is the cheapest. docs/http.md says what each promises. */
+/** In order of falling cost. docs/http.md describes the guarantees of each. */
 export type ReadLevel = "linearizable" | "lease" | "stale";
 
 export interface ReadOptions extends CallOptions {
   /** Default `linearizable`. */
   readonly level?: ReadLevel | undefined;
-  /** Only with `stale`: no older than so many milliseconds, else `TOO_STALE`. */
+  /** Only with `stale`: fails with `TOO_STALE` if the node's state is older than this. */
   readonly maxAgeMs?: number | undefined;
-  /** Answered only once the node has applied this revision; `TOO_STALE` when it does not within the call's time. */
+  /**
+   * Waits until the node has applied this revision. Fails with `TOO_STALE` if it does not within the call's timeout.
+   */
   readonly minRevision?: number | undefined;
-  /** As of this revision: `COMPACTED` when that is forgotten, `BAD_REQUEST` when it has not been yet. */
+  /**
+   * Reads at this revision. Fails with `COMPACTED` if it is compacted, and with `BAD_REQUEST` if it is in the future.
+   */
   readonly revision?: number | undefined;
 }
 

@@ -1,6 +1,6 @@
 /**
  * @module
- * Reads a node's answers: JSON with a known shape, and problem+json as a BalsaError.
+ * Parses a node's responses: JSON with a known shape, and problem+json as a BalsaError.
  */
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
@@ -14,27 +14,27 @@ export type JsonObject = Readonly<Record<string, unknown>>;
 export function jsonObjectOf(answer: Answer): JsonObject {
   const parsed = parseJson(answer.body);
   if (isObject(parsed)) return parsed;
-  throw new BalsaError("INTERNAL", `the answer (status ${answer.status}) is not a JSON object`);
+  throw new BalsaError("INTERNAL", `the response (status ${answer.status}) is not a JSON object`);
 }
 
 /**
- * The error of an answer that is no success.
+ * The error for a failed response.
  *
- * An error that this client does not know is `INTERNAL`. What the node says of the outcome is believed only
- * where it is `unknown`, or where the registry agrees that nothing was applied.
+ * An unknown error code becomes `INTERNAL`. The outcome is `not-applied` only if the registry says so for the code and
+ * the node did not report `unknown`.
  */
 export function errorOf(answer: Answer): BalsaError {
   const parsed = parseJson(answer.body);
   const problem: JsonObject = isObject(parsed) ? parsed : {};
   const { code, detail, title, outcome } = problem;
   const text = [detail, title].find((words) => typeof words === "string" && words !== "");
-  const plain = answer.status === 413 ? proxyLimit : `the node answered ${answer.status}`;
+  const plain = answer.status === 413 ? proxyLimit : `the node responded ${answer.status}`;
   const words = typeof text === "string" ? inProgram(text) : plain;
   if (!isErrorCode(code)) return new BalsaError(codesOfProxies[answer.status] ?? "INTERNAL", words);
   return outcome === "unknown" ? new BalsaError(code, words, "unknown") : new BalsaError(code, words);
 }
 
-/** A proxy in front of the nodes refuses requests without a code, and hands them on to nobody then. */
+/** Error codes for a proxy's rejections, which carry no code. A proxy does not forward a request that it rejects. */
 const codesOfProxies: Readonly<Record<number, ErrorCode>> = {
   401: "UNAUTHENTICATED",
   403: "FORBIDDEN",
@@ -49,38 +49,38 @@ const proxyLimit = "a proxy responded 413: the request is larger than its limit"
 export function gatewayFailureOf({ status, body }: Answer, endpoint: URL): BalsaError | undefined {
   if (status < 502 || status > 504) return undefined;
   const problem = parseJson(body);
-  // The errors of a node have an outcome, also those whose code this client does not know.
+  // A node's errors have an outcome, even if this client does not know their code.
   if (isObject(problem) && (isErrorCode(problem["code"]) || "outcome" in problem)) return undefined;
   const detail = `${baseOf(endpoint)}: a proxy responded ${status} in place of the node`;
   return new BalsaError(status === 504 ? "TIMEOUT" : "CONNECTION_LOST", detail);
 }
 
-/** Nodes speak of the parts of a request, which a program has never seen. */
+/** Rewords a node's message for a caller of the client, which never sees the parts of the HTTP request. */
 function inProgram(words: string): string {
   return words
     .replace(/\bthe (?:body|query)\b/g, "what was given")
     .replace("this Idempotency-Key", "this idempotencyKey");
 }
 
-/** What a success says; throws the BalsaError of any other answer. */
+/** The JSON body of a successful response. Throws the BalsaError of any other response. */
 export function successOf(answer: Answer): JsonObject {
   if (answer.status === 204) return {};
   if (answer.status === 200 || answer.status === 201) return jsonObjectOf(answer);
   throw errorOf(answer);
 }
 
-/** The revision in a header; throws a BalsaError `INTERNAL` when it is not there. */
+/** The revision in a header. Throws a BalsaError `INTERNAL` if it is missing. */
 export function revisionIn(answer: Pick<Answer, "status" | "headers">, header: string): number {
   const text = answer.headers.get(header)?.replaceAll('"', "");
   if (text !== undefined && /^\d{1,15}$/.test(text)) return Number(text);
-  throw new BalsaError("INTERNAL", `the answer (status ${answer.status}) has no ${header}`);
+  throw new BalsaError("INTERNAL", `the response (status ${answer.status}) has no ${header}`);
 }
 
 export function isObject(value: unknown): value is JsonObject {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-/** Undefined when the bytes are not JSON: the callers say so in their own words. */
+/** Returns undefined if the bytes are not JSON; each caller reports its own error. */
 export function parseJson(body: Uint8Array): unknown {
   try {
     return JSON.parse(new TextDecoder("utf-8", { fatal: true }).decode(body));

@@ -1,29 +1,30 @@
 /**
  * @module
- * What makes a write of this client the same write again: its number in a session that the cluster keeps for this client
- * (docs/http.md, "Write sessions"), or an idempotency key of its own.
+ * Request ids, which let the cluster recognize a retried write: a number in this client's write session (docs/http.md,
+ * "Write sessions"), or a generated idempotency key.
  *
- * A session costs the cluster the same, however many writes it has. It is opened beside the first writes, which have keys
- * meanwhile. So no write waits for it, and a program that writes little has none. Older clusters have no sessions.
+ * A session's cost to the cluster does not depend on its number of writes. It is opened in the background while the
+ * first writes use keys. So no write waits for it, and a program that rarely writes has none. Older clusters have no
+ * sessions.
  */
 
-/** As many as a session's window has on the cluster. */
+/** The size of a session's window in the cluster. */
 export const sessionNumbersMax = 4096;
-/** Writes under a key before a session is worth its place. */
+/** The number of writes with a key after which a session is worth opening. */
 const keyedWritesMin = 8;
-/** How long after an attempt that failed the next session is asked for. */
+/** The delay before opening a session is retried after a failure. */
 const openAgainMs = 2_000;
-/** The same after one of which nothing is heard: some platforms drop what goes on in the background. */
+/** The delay before a retry if the attempt never settles: some platforms drop background work. */
 const openingMsMax = 60_000;
 
 /**
- * Why a call may be sent again:
+ * Why a call is safe to retry:
  * - `read`: it changes nothing.
- * - `idempotent`: a second time changes nothing more.
- * - `keyed`: the cluster knows it by its idempotency key. With `own`, the client made the key up, and nobody else relies
- *   on it.
- * - `numbered`: the cluster knows it by its number in a session of this client.
- * - `once`: it may not, unless it certainly was not applied.
+ * - `idempotent`: repeating it has no further effect.
+ * - `keyed`: the cluster recognizes its idempotency key. `isGenerated`: this client generated the key, so only it
+ *   relies on it.
+ * - `numbered`: the cluster recognizes its number in this client's write session.
+ * - `once`: it is retried only if it certainly was not applied.
  */
 export type Repetition =
   | { readonly kind: "read" | "idempotent" | "once" }
@@ -33,11 +34,14 @@ export type Repetition =
 const keyCharacters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
 const keyLength = 16;
-/** Random bytes for many keys: asking for them costs more than all else of a key. */
+/** Random bytes for many keys: fetching them is the most expensive part of generating a key. */
 const randomBytes = new Uint8Array(256 * keyLength);
 let randomBytesUsed = randomBytes.length;
 
-/** 96 random bits: short, since the cluster keeps each for 10 minutes, and long enough never to meet another. */
+/**
+ * Generates an idempotency key of 96 random bits: short, since the cluster stores it for 10 minutes, yet
+ * collision-free.
+ */
 export function freshKey(): Repetition {
   if (randomBytesUsed === randomBytes.length) {
     crypto.getRandomValues(randomBytes);
@@ -52,7 +56,7 @@ export function freshKey(): Repetition {
 export class WriteSession {
   readonly #id: string;
   #last = 0;
-  /** In order. */
+  /** The numbers of the writes in flight, ascending. */
   readonly #awaited = new Set<number>();
   #isOver = false;
 
@@ -60,29 +64,29 @@ export class WriteSession {
     this.#id = id;
   }
 
-  /** Whether it can number another write. A single one that is awaited for long fills it. */
+  /** Whether it can number another write. One write that stays in flight for long fills the window. */
   get isOpen(): boolean {
     return !this.#isOver && this.#last + 1 - this.#lowest(this.#last + 1) < sessionNumbersMax;
   }
 
-  /** Numbers a write, until `settle`. */
+  /** Assigns the next number, which is awaited until `settle`. */
   take(): number {
     this.#last += 1;
     this.#awaited.add(this.#last);
     return this.#last;
   }
 
-  /** No answer to it is awaited any more. If it is still under way, the cluster refuses it after the next write. */
+  /** Stops awaiting this write. If it is still in flight, the cluster rejects it after the next write. */
   settle(number: number): void {
     this.#awaited.delete(number);
   }
 
-  /** The cluster does not know it any more. */
+  /** Ends the session, because the cluster no longer knows it. */
   end(): void {
     this.#isOver = true;
   }
 
-  /** The header field that goes with the write. */
+  /** The value of the `Balsa-Session` header for this write. */
   placeOf(number: number): string {
     return `${this.#id}; number=${number}; awaited=${this.#lowest(number)}`;
   }
@@ -99,12 +103,12 @@ export class WriteNames {
   #keyedWrites = 0;
   #openFromMs = 0;
 
-  /** `openSession` asks the cluster for one, and gives its id. */
+  /** `openSession` opens a session in the cluster and returns its id. */
   constructor(openSession: () => Promise<string>) {
     this.#openSession = openSession;
   }
 
-  /** Names a write that is sent now, until `settle`. */
+  /** Assigns a request id to a write that is about to be sent. Call `settle` afterwards. */
   take(): Repetition {
     const session = this.#session;
     if (session?.isOpen === true) return { kind: "numbered", session, number: session.take() };
@@ -124,7 +128,7 @@ export class WriteNames {
       this.#session = new WriteSession(await this.#openSession());
       this.#openFromMs = 0;
     } catch {
-      // No node answers, or this cluster has none yet: writes go on with keys.
+      // No node responds, or this cluster does not support sessions yet: writes continue with keys.
       this.#openFromMs = performance.now() + openAgainMs;
     }
   }

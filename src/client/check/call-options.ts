@@ -1,6 +1,6 @@
 /**
  * @module
- * What options each call takes, and what their values have to be.
+ * Validates the option names and values of each call.
  */
 
 import type { DeleteOptions, PutOptions } from "../api/put.ts";
@@ -13,60 +13,65 @@ import { checkOptions, namesOf, type OptionNames } from "./options.ts";
 import { checkBytes, checkChoice, checkName, checkWhole, isWhole, lifeMsOf } from "./value.ts";
 
 export interface ListOptions extends ReadOptions {
-  /** By bytes; default `asc`. */
+  /** The byte order of keys. Default `asc`. */
   readonly order?: Order | undefined;
-  /** Items at most. */
+  /** The maximum number of items. */
   readonly limit?: number | undefined;
 }
 
 export interface PageOptions extends ReadOptions {
-  /** By bytes; default `asc`. */
+  /** The byte order of keys. Default `asc`. */
   readonly order?: Order | undefined;
-  /** Items at most: 1 to 10 000, default 1000. */
+  /** The maximum number of items: 1 to 10 000, default 1000. */
   readonly limit?: number | undefined;
-  /** Of the page before. It belongs to that listing, and to the revision at which that began. */
+  /** The previous page's cursor. It is tied to that listing and its revision. */
   readonly cursor?: string | undefined;
 }
 
 export interface WatchOptions {
   /**
-   * The changes after this revision, or after the change with this `id`; a listing's `revision` can be handed on as it
-   * is. Without it: what changes from the call on. Writes of this client wait until the watch has begun; for those of
-   * others, await `started`.
+   * Starts after this revision, such as a listing's `revision`, or after the change with this `id`. By default the
+   * watch starts at the call. This client's writes wait until it has started; for other clients' writes, await
+   * `started`.
    */
   readonly since?: number | string | undefined;
-  /** Whether each change carries what the key was before. */
+  /** Whether each change includes the key's previous state. */
   readonly previous?: boolean | undefined;
-  /** Ends the watch, which then throws the signal's reason. */
+  /** Cancels the watch, which then throws the signal's reason. */
   readonly signal?: AbortSignal | undefined;
-  /** How many milliseconds it looks for a node that serves it, before it fails as that node does. No bound by default. */
+  /**
+   * How long the watch tries to find a node that serves it, before it fails with the last error. No limit by default.
+   */
   readonly patienceMs?: number | undefined;
   /**
-   * Ends the connection to a node whose state is older, or that says nothing for so long, and goes on at another: from
-   * 3 000. No bound by default.
+   * Switches to another node if the current one's state is older than this, or it is silent this long. At least 3 000.
+   * No limit by default.
    */
   readonly maxAgeMs?: number | undefined;
-  /** Whether the program may end while a change is awaited. Default false. */
+  /** Whether the process may exit while a change is awaited. Default false. */
   readonly background?: boolean | undefined;
-  /** Told when a node serves the watch, and when the connection ends: what changes from then on comes late. */
+  /** Called when a node starts serving the watch, and when the connection ends, after which changes are delayed. */
   readonly onConnection?: ((isOpen: boolean) => void) | undefined;
 }
 
 export type TransactionOptions = WriteOptions & Pick<ReadOptions, "level" | "maxAgeMs" | "minRevision">;
 
 export interface QueueOptions {
-  /** How long the place is kept for a holder that is gone, as `"30s"`: 1 s to a year. Default 10 s. Not beside `ttlMs`. */
+  /** How long a dead holder blocks the queue, as `"30s"`: 1 s to a year. Default 10 s. Excludes `ttlMs`. */
   readonly ttl?: string | undefined;
-  /** The same in milliseconds. */
+  /** Like `ttl`, in milliseconds. */
   readonly ttlMs?: number | undefined;
-  /** Ends the waiting, which then throws the signal's reason; what is held already it does not touch. */
+  /** Cancels the wait, which then throws the signal's reason. Has no effect once the lock or leadership is held. */
   readonly signal?: AbortSignal | undefined;
-  /** How long to wait in line, at most; then `TIMEOUT`. No bound by default, 0 or less takes a free place or none. */
+  /**
+   * The longest wait before `TIMEOUT`. No limit by default. With 0 or less, the call succeeds only if the queue is
+   * empty.
+   */
   readonly waitMs?: number | undefined;
 }
 
 export interface ElectionOptions extends QueueOptions {
-  /** What others learn of this candidate once it leads, such as its address. Default empty. */
+  /** The value that `leaderOf` returns while this candidate leads, such as its address. Default empty. */
   readonly value?: KeyLike | undefined;
 }
 
@@ -92,11 +97,11 @@ const transaction = namesOf<TransactionOptions>({
 });
 const queue = namesOf<QueueOptions>({ signal: true, ttl: true, ttlMs: true, waitMs: true });
 
-const toRevision = "say condition: { modRevision }";
-const toAbsent = 'say condition: "absent"';
-const toPresent = 'say condition: "present"';
-const toLife = 'say ttl: "30s", or ttlMs';
-/** How other stores and HTTP name conditions. */
+const toRevision = "use condition: { modRevision }";
+const toAbsent = 'use condition: "absent"';
+const toPresent = 'use condition: "present"';
+const toLife = 'use ttl: "30s", or ttlMs';
+/** The names that other stores and HTTP use for conditions. */
 const conditions: Readonly<Record<string, string>> = {
   ...{
     modrevision: toRevision,
@@ -111,7 +116,7 @@ const conditions: Readonly<Record<string, string>> = {
 };
 const lives: Readonly<Record<string, string>> = {
   ...{ expires: toLife, expiresin: toLife, expiry: toLife, expire: toLife, expiration: toLife, maxage: toLife },
-  ...{ ex: toLife, px: toLife, ttlseconds: toLife, leaseid: "say lease" },
+  ...{ ex: toLife, px: toLife, ttlseconds: toLife, leaseid: "use lease" },
 };
 
 const resultBesideCondition = {
@@ -131,7 +136,7 @@ const putNames: OptionNames = {
   refused: { ...conditions, ...lives },
   spread: resultBesideCondition,
 };
-/** Of a put in a transaction. What an item of a listing has besides may stay, so that one can be handed on. */
+/** The fields of a put in a transaction. Those of a listed item are allowed too, so that it can be passed unchanged. */
 export const putOperationNames: OptionNames = {
   known: ["key", "value", "ttl", "ttlMs", "lease", "createRevision", "modRevision", "version"],
   guarding: ["key", "value", "ttl", "ttlMs", "lease"],
@@ -169,7 +174,7 @@ const transactionNames: OptionNames = {
   guarding: ["idempotencyKey"],
   refused: refusedAs("conditions are in the transaction's own if", ["if", "compare", "condition", "conditions"]),
 };
-const toSince = "say since";
+const toSince = "use since";
 const watchNames: OptionNames = {
   known: namesOf<WatchOptions>({
     ...{ since: true, previous: true, signal: true, patienceMs: true },
@@ -211,7 +216,7 @@ export function checkDeleteOptions(options: DeleteOptions): void {
   checkCondition(options.condition, false);
 }
 
-/** A time to live, or a lease, or neither. */
+/** Allows a time to live or a lease, but not both. */
 export function checkLife(options: Pick<PutOptions, "ttl" | "ttlMs" | "lease">): void {
   const { lease } = options;
   if (lifeMsOf(options) !== undefined && lease !== undefined)
@@ -270,7 +275,7 @@ export function checkTransactionOptions(options: TransactionOptions): void {
   checkWriteOptions("txn", options, transactionNames);
 }
 
-/** Of a transaction that only reads, and is read at a level. */
+/** Validates the read options of a read-only transaction. */
 export function checkTransactionReading({ level, maxAgeMs, minRevision }: TransactionOptions): void {
   checkReading({ level, maxAgeMs, minRevision });
 }

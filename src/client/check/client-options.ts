@@ -1,6 +1,6 @@
 /**
  * @module
- * What a client is made with.
+ * Validates the options of the client's constructor.
  */
 
 import { isBytes, OptionError, shown } from "../support/refusal.ts";
@@ -8,40 +8,40 @@ import { checkOptions, namesOf } from "./options.ts";
 
 const example = '["http://127.0.0.1:8091"]';
 
-/** Each is the path of a PEM file, or what such a file holds. */
+/** Each option is the path of a PEM file, or its content. */
 export interface TlsOptions {
-  /** The authorities that may have signed the nodes' certificates. Default: those that Node.js trusts. */
+  /** The CAs that may have signed the nodes' certificates. Default: those that Node.js trusts. */
   readonly ca?: string | Uint8Array | undefined;
   /** Identifies this client to nodes that ask for a certificate. */
   readonly cert?: string | Uint8Array | undefined;
-  /** Of `cert`. */
+  /** The private key of `cert`. */
   readonly key?: string | Uint8Array | undefined;
 }
 
 export interface ClientOptions {
   /**
-   * URLs of nodes, as `http://127.0.0.1:8091`; without a scheme, `http://` is meant. With `tls`, and with a
-   * `token` for other machines, it is `https://`. A path is a prefix for all requests, as behind a proxy.
-   * `user:password@` is sent as Basic authentication.
+   * URLs of nodes, as `http://127.0.0.1:8091`. The default scheme is `http://`, or `https://` with `tls` or with a
+   * `token` for another machine. A path is a prefix for all requests, as behind a proxy. `user:password@` is sent as
+   * Basic authentication.
    */
   readonly endpoints: readonly string[];
-  /** How nodes with `https://` are known, and this client to them. Node.js only: elsewhere the platform decides. */
+  /** The trusted CAs and the client certificate for `https://`. Node.js only: elsewhere the platform decides. */
   readonly tls?: TlsOptions | undefined;
-  /** Says who this client is, where nodes want to know (`balsa token create`). Sent to the endpoints and nowhere else. */
+  /** Authenticates this client (`balsa token create`). Sent only to the endpoints. */
   readonly token?: string | undefined;
-  /** Of a whole call, over however many nodes: 1 to 60 000. Default 5 000. */
+  /** The time limit for a whole call, retries included: 1 to 60 000. Default 5 000. */
   readonly timeoutMs?: number;
   /**
-   * Reads never go back in time: each is answered no older than what this client has seen, by whatever node and at
-   * whatever level. Starts over when another cluster takes the endpoints. Default false.
+   * Makes reads monotonic: on any node and at any level, none is older than what this client has seen. Starts over when
+   * another cluster takes over the endpoints. Default false.
    */
   readonly session?: boolean;
   /**
-   * Every write gets a name of its own, so that it is sent again when nobody knows what became of it. Default true. The
-   * name is an idempotency key at first, and a number in a session once the cluster has opened one for this client.
+   * Gives every write a request id, so that it can be retried when its outcome is unknown. Default true. The id is an
+   * idempotency key at first, and a number in a write session once the cluster has opened one for this client.
    */
   readonly repeatWrites?: boolean;
-  /** How often a call goes through all endpoints within its time. No bound by default. */
+  /** The maximum number of passes over all endpoints for one call. No limit by default. */
   readonly roundsMax?: number;
 }
 
@@ -77,7 +77,7 @@ function checkTls(tls: unknown): void {
     throw new OptionError("tls.cert and tls.key go together: the certificate of this client and its key");
 }
 
-/** Does not show what was given: it may be a secret all the same. */
+/** The error omits the value, which may be a secret even if it is invalid. */
 function checkToken(token: unknown): void {
   if (typeof token === "string" && /^\s*[\x21-\x7e]+\s*$/.test(token)) return;
   throw new OptionError("token has to be a text without spaces, as balsa token create prints it");

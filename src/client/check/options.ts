@@ -1,7 +1,7 @@
 /**
  * @module
- * Options by name: those that a call does not know are refused where a write would lose its condition or its end, and
- * warned of elsewhere.
+ * Validates option names. An unknown option is rejected if a write could lose its condition or TTL; otherwise it causes
+ * a warning.
  */
 
 import { nearest } from "../../base/errors/nearest.ts";
@@ -10,24 +10,24 @@ import { warnOnce } from "../support/warn.ts";
 
 export interface OptionNames {
   readonly known: readonly string[];
-  /** Misspelt, each of these would cost data: it is refused then. */
+  /** Options whose misspelling could lose data, and is therefore rejected. */
   readonly guarding?: readonly string[];
-  /** Names that others use for what guards data, and how it is written here. In lower case. */
+  /** Other stores' names for critical options, in lower case, each with a hint at the name used here. */
   readonly refused?: Readonly<Record<string, string>>;
   /** Fields of a result that was spread into the options. They are ignored if the option `beside` is given. */
   readonly spread?: { readonly fields: readonly string[]; readonly beside: string };
 }
 
-/** The names of an interface: the compiler refuses a table that lacks one or has one too many. */
+/** Lists an interface's property names. The compiler rejects a table with a missing or extra name. */
 export function namesOf<Options>(names: Record<keyof Required<Options>, true>): readonly string[] {
   return Object.keys(names);
 }
 
-/** `what` is what has the options: a call, or a part of its arguments. */
+/** `what` names the owner of the options in messages: a call, or one of its arguments. */
 export function checkOptions(what: string, options: unknown, names: OptionNames): void {
   if (options === undefined) return;
   if (typeof options !== "object" || options === null || Array.isArray(options)) {
-    // A read does what it can, as when a list of keys is mapped with it; a write may have meant a condition.
+    // A read tolerates a number, such as the index that `Array.map` passes. For a write it may be meant as a condition.
     if (names.guarding === undefined && typeof options === "number")
       return warnOnce(`the options of ${what} are a number, and have to be an object`);
     throw refusal(`the options of ${what} are ${shown(options)}, and have to be an object`);

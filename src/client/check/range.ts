@@ -1,6 +1,6 @@
 /**
  * @module
- * Ranges of keys: one that is not what its writer meant would list or delete more than that.
+ * Validates key ranges: a mistyped range could list or delete more than intended.
  */
 
 import { nearest } from "../../base/errors/nearest.ts";
@@ -13,9 +13,9 @@ const names = ["prefix", "start", "end"] as const;
 const allKeys = 'prefix: "" names all keys';
 
 export interface RangeUse {
-  /** Whether what it names is deleted. */
+  /** Whether the range is deleted. */
   readonly deletes: boolean;
-  /** What else may stand beside the range. */
+  /** Other fields that are allowed next to the bounds. */
   readonly beside?: readonly string[];
 }
 
@@ -26,9 +26,9 @@ export function checkRange(what: string, range: unknown, { deletes, beside = [] 
   checkUnknown(what, fields, { deletes, beside });
   if (given.length === 0) {
     if (!deletes && isUnbounded(fields, beside)) return;
-    // An empty object has always been the whole store; an undefined prefix is a mistake.
+    // For compatibility, an empty object means the whole store. An undefined prefix is a mistake.
     if (deletes || Object.keys(fields).length > 0) throw refusal(`the range ${shown(range)} names no keys; ${allKeys}`);
-    return warnOnce(`${what}({}) reads the whole store; say so with { prefix: "" }`);
+    return warnOnce(`${what}({}) reads the whole store; make that explicit with { prefix: "" }`);
   }
   if (given.length > 1 && given[0] === "prefix") throw refusal("the range has prefix beside start or end");
   const { start, end } = fields as Readonly<Record<string, KeyLike | undefined>>;
@@ -42,7 +42,7 @@ function isUnbounded(fields: Readonly<Record<string, unknown>>, beside: readonly
   return bounds.length > 0 && bounds.every((name) => name === "start" || name === "end");
 }
 
-/** A key, or a range. */
+/** Validates a watch's key or range. */
 export function checkWatched(watched: unknown): void {
   const { key, ...range } = fieldsOf(watched);
   if (key === undefined) {
@@ -55,7 +55,7 @@ export function checkWatched(watched: unknown): void {
 
 export function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {
   if (typeof value === "string")
-    throw refusal(`the range is the string ${shown(value)}; say { prefix: ${shown(value)} }`);
+    throw refusal(`the range is the string ${shown(value)}; use { prefix: ${shown(value)} }`);
   if (Object.prototype.toString.call(value) === "[object Object]") return value as Readonly<Record<string, unknown>>;
   throw refusal(`the range is ${shown(value)}, and has to be an object such as { prefix: "a/" }`);
 }
@@ -69,13 +69,13 @@ function checkUnknown(
   for (const [name, value] of Object.entries(fields)) {
     if (value === undefined || known.includes(name)) continue;
     const complaint = `the range of ${what} has the field ${name}, which is unknown; it takes prefix, or start and end`;
-    // What was meant may have made the range smaller.
+    // The intended field might have narrowed the range.
     if (deletes || misspells(name)) throw refusal(complaint);
     warnOnce(complaint);
   }
 }
 
-/** By bytes, as the store orders keys. */
+/** Compares by bytes, as the store orders keys. */
 function isBefore(one: Uint8Array, other: Uint8Array): boolean {
   const differs = one.findIndex((byte, at) => byte !== other[at]);
   return differs < 0 ? one.length < other.length : (one[differs] ?? 0) < (other[differs] ?? -1);

@@ -1,6 +1,6 @@
 /**
  * @module
- * Transactions: a field that nobody knows may have been a condition, or a write that would then be missing.
+ * Validates transactions strictly: an unknown field may be a misspelt condition or write.
  */
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
@@ -18,11 +18,11 @@ const kinds = ["put", "get", "range", "delete", "txn"] as const;
 const targets = ["value", "version", "createRevision", "modRevision"];
 const operators = ["=", "!=", "<", ">"];
 
-/** `where` is its place in the whole, empty for the outermost. */
+/** `where` is the path of a nested transaction; empty for the outermost. */
 export function checkTransaction(transaction: unknown, where = ""): void {
   const fields = fieldsIn(where === "" ? "the transaction" : where, transaction, ["if", "then", "else"]);
   for (const [name, value] of Object.entries(fields)) {
-    // Operations or conditions, in the words of another store: without them it would seem to have succeeded.
+    // Probably operations or conditions in another store's syntax. Ignoring them would look like success.
     if (!["if", "then", "else"].includes(name) && Array.isArray(value))
       throw refusal(`${where === "" ? "the transaction" : where} does not take ${name}; it has if, then and else`);
   }
@@ -35,7 +35,7 @@ export function checkTransaction(transaction: unknown, where = ""): void {
 function each(where: string, list: unknown, check: (one: unknown, where: string) => void): void {
   if (list === undefined) return;
   if (!Array.isArray(list)) throw refusal(`${where} is ${shown(list)}, and has to be an array`);
-  // Not forEach: that passes over holes.
+  // Not forEach, which skips holes.
   for (const [at, one] of list.entries()) check(one, `${where}[${at}]`);
 }
 
@@ -97,8 +97,8 @@ function checkDelete(target: unknown, where: string): void {
 }
 
 /**
- * Its fields, when it is an object. Misspelt ones are refused. Others may be there, so that an item of a listing can be
- * handed on as it is.
+ * Returns the fields of an object, and rejects misspelt ones. Other fields are allowed, so that a listed item can be
+ * passed unchanged.
  */
 function fieldsIn(where: string, value: unknown, names: readonly string[] | OptionNames): Fields {
   const fields = objectOf(where, value);
@@ -111,7 +111,7 @@ function objectOf(where: string, value: unknown): Fields {
   throw refusal(`${where} is ${shown(value)}, and has to be an object`);
 }
 
-/** Does the check; what it throws says where. */
+/** Runs the check, and prefixes its error with `where`. */
 function at(where: string, check: () => void): void {
   try {
     check();

@@ -1,12 +1,12 @@
 /**
  * @module
- * Single arguments: text and bytes, numbers, times. Each is refused before anything is sent, in the words of the program.
+ * Validates single arguments before anything is sent: text, bytes, numbers and durations.
  */
 
 import type { KeyLike } from "../support/bytes.ts";
 import { isBytes, refusal, shown } from "../support/refusal.ts";
 
-/** `name` is what the program calls it. An empty one is taken. */
+/** Accepts a string or bytes, even empty ones. `name` is the argument's name in messages. */
 export function checkBytes(name: string, value: unknown): asserts value is KeyLike {
   if (typeof value === "string") {
     if (!isWellFormed(value)) throw refusal(`${name} holds half a surrogate pair, which is no text`);
@@ -20,13 +20,13 @@ export function checkKey(key: unknown): asserts key is KeyLike {
   if (key.length === 0) throw refusal("the key is empty");
 }
 
-/** A whole number from 0 on, also as text. Undefined is nothing. */
+/** Accepts a non-negative integer, also as a string, or undefined. */
 export function checkWhole(name: string, value: unknown): void {
   if (value === undefined || isWhole(value)) return;
   throw refusal(`${name} is ${shown(value)}, and has to be a whole number`);
 }
 
-/** As `checkWhole`, of what has to be there. */
+/** Like `checkWholeNumber`, but the value is required. */
 export function checkRevision(revision: unknown): void {
   if (!isWhole(revision)) throw refusal(`the revision is ${shown(revision)}, and has to be a whole number`);
 }
@@ -35,22 +35,22 @@ export function isWhole(value: unknown): boolean {
   return ["number", "string", "bigint"].includes(typeof value) && /^\d{1,16}$/.test(String(value));
 }
 
-/** Undefined and null are nothing. */
+/** Accepts one of the choices, undefined or null. */
 export function checkChoice(name: string, value: unknown, choices: readonly string[]): void {
   if (value === undefined || value === null || choices.some((choice) => choice === value)) return;
   throw refusal(`${name} is ${shown(value)}, and takes ${choices.map((choice) => JSON.stringify(choice)).join(", ")}`);
 }
 
-/** An id that nodes gave out, or a name: text, and not empty. */
+/** Accepts an id or a name: a non-empty string, or a whole number. */
 export function checkName(name: string, value: unknown): void {
   if ((typeof value === "string" && value !== "") || isWhole(value)) return;
   throw refusal(`${name} is ${shown(value)}, and has to be a string that is not empty`);
 }
 
 export interface Life {
-  /** How long it lives, as `"30s"`: a whole number of ms, s, m, h or d; 1 s to a year. Not beside `ttlMs`. */
+  /** The time to live, as `"30s"`: a whole number of ms, s, m, h or d; 1 s to a year. Excludes `ttlMs`. */
   readonly ttl?: string | undefined;
-  /** The same in milliseconds. */
+  /** Like `ttl`, in milliseconds. */
   readonly ttlMs?: number | undefined;
 }
 
@@ -58,13 +58,13 @@ const unitMs: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h:
 const ttlMsMin = 1_000;
 const ttlMsMax = 365 * 86_400_000;
 
-/** Milliseconds; undefined when neither is given. */
+/** The time to live in milliseconds; undefined if neither option is given. */
 export function lifeMsOf({ ttl, ttlMs }: Life): number | undefined {
   if (ttl !== undefined && ttlMs !== undefined) throw refusal("ttl and ttlMs exclude each other");
   return ttl === undefined ? millisecondsOf(ttlMs) : durationMsOf("ttl", ttl);
 }
 
-/** As an argument of its own, which takes both forms. */
+/** Parses a time to live that is given in milliseconds or as a string such as `"30s"`. */
 export function ttlMsOf(ttl: number | string): number {
   const isDuration = typeof ttl === "string" && !isWhole(ttl);
   const ms = isDuration ? durationMsOf("the time to live", ttl) : millisecondsOf(ttl, "the time to live");
@@ -88,7 +88,7 @@ function millisecondsOf(value: unknown, name = "ttlMs"): number | undefined {
 
 const loneSurrogate = /\p{Surrogate}/u;
 
-/** Whether it is text that UTF-8 can carry: otherwise what is stored would differ from it. */
+/** Whether UTF-8 can encode the string. Otherwise the stored text would differ from it. */
 function isWellFormed(text: string & { isWellFormed?: () => boolean }): boolean {
   return text.isWellFormed === undefined ? !loneSurrogate.test(text) : text.isWellFormed();
 }

@@ -1,6 +1,6 @@
 /**
  * @module
- * Elections: one of many leads, and all can learn who.
+ * Leader election among clients.
  */
 
 import type { Item } from "../api/item.ts";
@@ -19,13 +19,13 @@ export interface Leader {
 }
 
 /**
- * A leadership, until `resign`, the end of an `await using`, or `lost`. What a lock does not promise, it does not
- * promise either: `held` and `fence` are there for the same reason.
+ * A leadership, held until `resign`, the end of an `await using`, or `lost`. As with a lock, a paused leader may not
+ * notice its loss: guard writes with `held` or `fence`.
  */
 export class Leadership implements AsyncDisposable {
   readonly name: string;
   readonly key: string;
-  /** The fencing revision: higher with every leader. */
+  /** The fencing revision, which increases with each leader. */
   readonly fence: number;
   readonly #link: ClusterLink;
   readonly #held: HeldPlace;
@@ -40,17 +40,33 @@ export class Leadership implements AsyncDisposable {
     this.#modRevision = held.place.fence;
   }
 
-  /** Fires when the leadership can no longer be relied on, as that of a lock. */
+  /**
+   * Fires when the leadership can no longer be relied on; see `Lock.lost`.
+   *
+   * @example
+   * leadership.lost.addEventListener("abort", () => console.log("no longer the leader"));
+   */
   get lost(): AbortSignal {
     return this.#held.lost;
   }
 
-  /** Holds as long as this one leads: for the `if` of a transaction. */
+  /**
+   * A compare for a transaction's `if` that is true while this candidate leads.
+   *
+   * @example
+   * await client.txn({ if: [leadership.held], then: [{ put: { key: "plan", value: "b" } }] });
+   */
   get held(): Compare {
     return heldCompare(this);
   }
 
-  /** Changes what others learn of the leader. `PRECONDITION_FAILED` or `LEASE_NOT_FOUND` when it leads no more. */
+  /**
+   * Changes the leader's value. Fails with `PRECONDITION_FAILED` or `LEASE_NOT_FOUND` if this candidate no longer
+   * leads.
+   *
+   * @example
+   * await leadership.proclaim("10.0.0.2:9000");
+   */
   async proclaim(value: KeyLike): Promise<void> {
     const options = { condition: { modRevision: this.#modRevision } };
     this.#modRevision = await about("proclaim", this.name, () =>
@@ -58,7 +74,12 @@ export class Leadership implements AsyncDisposable {
     );
   }
 
-  /** Resolves when the next candidate may lead. */
+  /**
+   * Gives up the leadership. Resolves when the next candidate may lead.
+   *
+   * @example
+   * await leadership.resign();
+   */
   async resign(): Promise<void> {
     await this.#held.release();
   }
@@ -68,7 +89,7 @@ export class Leadership implements AsyncDisposable {
   }
 }
 
-/** Resolves when this candidate leads; candidates lead in the order in which they came. */
+/** Resolves when this candidate leads. Candidates lead in order of arrival. */
 export async function elect(
   client: RecipeClient,
   link: ClusterLink,
@@ -83,7 +104,7 @@ export async function elect(
   });
 }
 
-/** Who leads; undefined when nobody stands for election. */
+/** The current leader; undefined if there is no candidate. */
 export async function leaderOf(client: RecipeClient, name: string): Promise<Leader | undefined> {
   let leader: Item | undefined;
   for await (const item of client.list({ prefix: lineOf("election", name) })) {

@@ -1,6 +1,6 @@
 /**
  * @module
- * A place at the head of a line, and how its holder learns that it is gone.
+ * The key at the head of a wait queue, and how its holder detects its loss.
  */
 
 import { onAbort } from "../../base/async/abort.ts";
@@ -18,17 +18,17 @@ import { checkBytes, checkKey } from "../check/value.ts";
 import { AwaitedSignal } from "../support/awaited-signal.ts";
 import { type KeyLike, keyPath, queryPair } from "../support/bytes.ts";
 
-/** A key in a line, with the lease that keeps it. */
+/** A key in a wait queue, with its lease. */
 export interface Place {
   readonly key: string;
-  /** The revision at which the key came to be: whoever comes later has a higher one. */
+  /** The key's create revision. Later arrivals have a higher one. */
   readonly fence: number;
   readonly lease: HeldLease;
   /** The cluster that granted the lease. */
   readonly cluster: KnownCluster;
 }
 
-/** Puts the key of a place under its lease, and returns its `modRevision`. `LEASE_NOT_FOUND` in another cluster. */
+/** Puts a queue key with its lease, and returns its `modRevision`. Fails with `LEASE_NOT_FOUND` in another cluster. */
 export async function putPlace(
   link: ClusterLink,
   { key, lease, cluster }: Omit<Place, "fence">,
@@ -46,14 +46,14 @@ export async function putPlace(
   }
 }
 
-/** That the place is still held, as a compare of a transaction. */
+/** A transaction compare that is true while the key is still held. */
 export function heldCompare({ key, fence }: Pick<Place, "key" | "fence">): Compare {
   return { key, target: "createRevision", op: "=", operand: fence };
 }
 
 /**
- * It is lost with its lease, and when somebody deletes its key: the next in line holds the place then, although the lease
- * lives on.
+ * The key of a lock's holder or an election's leader. It is lost with its lease, or when it is deleted: the next waiter
+ * then takes over, although the lease still exists.
  */
 export class HeldPlace {
   readonly place: Place;
@@ -63,7 +63,7 @@ export class HeldPlace {
   readonly #ending = new AbortController();
   readonly #unlink: () => void = () => undefined;
 
-  /** `since`: a revision at which the key was there. */
+  /** `since`: a revision at which the key existed. */
   constructor(link: ClusterLink, place: Place, since: number) {
     this.place = place;
     this.#link = link;
@@ -79,7 +79,7 @@ export class HeldPlace {
     return this.#lost.signal;
   }
 
-  /** Resolves when the next in line may have the place. */
+  /** Resolves when the next waiter may take over. */
   async release(): Promise<void> {
     this.#end();
     this.#lost.retire();
@@ -104,7 +104,7 @@ export class HeldPlace {
     this.#onDeleted();
   }
 
-  /** A revision at which the key is still the same; undefined when it is gone. */
+  /** A revision at which this key still exists; undefined if it was deleted or recreated. */
   async #revisionIfThere(): Promise<number | undefined> {
     const { key, fence } = this.place;
     const { signal } = this.#ending;
@@ -115,7 +115,7 @@ export class HeldPlace {
 
   #onDeleted(): void {
     this.#giveUp(
-      new BalsaError("LEASE_NOT_FOUND", `the key ${this.place.key} was deleted: another may hold its place`),
+      new BalsaError("LEASE_NOT_FOUND", `the key ${this.place.key} was deleted: another client may have taken over`),
     );
   }
 

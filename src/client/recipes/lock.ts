@@ -1,6 +1,6 @@
 /**
  * @module
- * Locks: at most one holder at a time, as far as leases can promise that, and a fencing revision where they cannot.
+ * Distributed locks: one holder at a time as far as leases can guarantee it, and a fencing revision for the rest.
  */
 
 import type { Compare } from "../api/transaction.ts";
@@ -11,17 +11,17 @@ import { type HeldPlace, heldCompare } from "./held-key.ts";
 import { lineOf, type RecipeClient, standInLine } from "./wait-queue.ts";
 
 /**
- * A lock that is held, until `release`, the end of an `await using`, or `lost`.
+ * A lock, held until `release`, the end of an `await using`, or `lost`.
  *
- * No lock can stop a holder that was paused for longer than its TTL from going on as if it still held it. So the
- * protected resource has to refuse it. In this store, put `held` into each transaction. Elsewhere, remember the highest
- * `fence` seen so far, and refuse lower ones.
+ * A holder that was paused for longer than its TTL may continue as if it still held the lock, so the protected resource
+ * must reject it. In this store, put `held` into each transaction. Elsewhere, remember the highest `fence` seen so far,
+ * and reject lower ones.
  */
 export class Lock implements AsyncDisposable {
   readonly name: string;
-  /** The key that stands for the holder. */
+  /** The holder's key in the store. */
   readonly key: string;
-  /** The fencing revision: higher with every holder. */
+  /** The fencing revision, which increases with each holder. */
   readonly fence: number;
   readonly #held: HeldPlace;
 
@@ -33,20 +33,33 @@ export class Lock implements AsyncDisposable {
   }
 
   /**
-   * Fires when the lock can no longer be relied on: its lease may have ended, its key was deleted, or the cluster was
-   * replaced. Its reason is a BalsaError `LEASE_NOT_FOUND`, or `UNAUTHENTICATED` if the token is no longer accepted.
-   * A listener keeps the program running until the lock is released or lost; the lock alone does not.
+   * Fires when the lock can no longer be relied on: its lease may have expired, its key was deleted, or the cluster was
+   * replaced. Its reason is a BalsaError `LEASE_NOT_FOUND`, or `UNAUTHENTICATED` if the token is no longer accepted. A
+   * listener keeps the process alive until the lock is released or lost; the lock alone does not.
+   *
+   * @example
+   * await fetch("https://example.com/report", { signal: lock.lost });
    */
   get lost(): AbortSignal {
     return this.#held.lost;
   }
 
-  /** Holds as long as the lock is held: for the `if` of a transaction. */
+  /**
+   * A compare for a transaction's `if` that is true while the lock is held.
+   *
+   * @example
+   * await client.txn({ if: [lock.held], then: [{ put: { key: "report", value: "done" } }] });
+   */
   get held(): Compare {
     return heldCompare(this);
   }
 
-  /** Resolves when the next in line may have it. */
+  /**
+   * Releases the lock. Resolves when the next waiter may acquire it.
+   *
+   * @example
+   * await lock.release();
+   */
   async release(): Promise<void> {
     await this.#held.release();
   }
@@ -56,7 +69,7 @@ export class Lock implements AsyncDisposable {
   }
 }
 
-/** Resolves when the lock is held; those who wait get it in the order in which they came. */
+/** Resolves when the lock is held. Waiters acquire it in order of arrival. */
 export async function lock(
   client: RecipeClient,
   link: ClusterLink,

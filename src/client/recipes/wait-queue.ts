@@ -1,6 +1,6 @@
 /**
  * @module
- * Waiting in line: whoever came first holds the place, and each waits for the one before it alone.
+ * The wait queue behind locks and elections: the oldest key wins, and each waiter watches only its predecessor.
  */
 
 import { joinSignals } from "../../base/async/abort.ts";
@@ -28,7 +28,7 @@ export interface RecipeClient {
 
 const ttlMsDefault = 10_000;
 
-/** The key below which all that wait for `name` stand; the name is escaped, so that none is the prefix of another. */
+/** The key prefix of the queue for `name`. The name is escaped, so that no queue's prefix contains another's. */
 export function lineOf(kind: "lock" | "election", name: string): string {
   if (name === "") throw new OptionError(`a ${kind} needs a name`);
   checkName(`the name of the ${kind}`, name);
@@ -36,7 +36,7 @@ export function lineOf(kind: "lock" | "election", name: string): string {
   return `balsa/${kind}/${encodeURIComponent(name)}/`;
 }
 
-/** Resolves when this is the first place in line. The place is given back when it throws. */
+/** Joins the queue, and resolves when this key is first. Leaves the queue if it throws. */
 export async function standInLine(
   client: RecipeClient,
   link: ClusterLink,
@@ -66,7 +66,7 @@ export async function standInLine(
   }
 }
 
-/** Who stands right before, as of a revision; throws when this place itself is gone. */
+/** The key directly ahead of this one, and the revision of the read. Throws if this key no longer exists. */
 async function lookAhead(
   client: RecipeClient,
   line: string,
@@ -86,7 +86,7 @@ async function lookAhead(
     page = await client.keysPage({ prefix: line }, { cursor: page.cursor, signal });
   }
   if (own) return { revision, before };
-  throw new BalsaError("LEASE_NOT_FOUND", `the place ${key} is gone, and so is lease ${lease.id}`);
+  throw new BalsaError("LEASE_NOT_FOUND", `the key ${key} and lease ${lease.id} no longer exist`);
 }
 
 interface Waiting {
@@ -95,12 +95,12 @@ interface Waiting {
   readonly signal: AbortSignal;
 }
 
-/** Resolves when that key may be gone: the caller looks again. */
+/** Resolves when the key may have been deleted; the caller checks again. */
 async function untilGone(client: RecipeClient, { key }: KeyHead, { since, untilMs, signal }: Waiting): Promise<void> {
   const leftMs = untilMs - performance.now();
-  if (leftMs <= 0) throw new BalsaError("TIMEOUT", `${textOf(key)} is still before this one`, "not-applied");
+  if (leftMs <= 0) throw new BalsaError("TIMEOUT", `${textOf(key)} is still ahead in the queue`, "not-applied");
   const changes = client.watch({ key }, { since, signal });
-  // A timer cannot wait for longer.
+  // A timer cannot wait longer than `timerMsMax`.
   const timer = Number.isFinite(leftMs)
     ? setTimeout(() => void changes.return(), Math.min(Math.ceil(leftMs), timerMsMax))
     : undefined;
@@ -108,7 +108,7 @@ async function untilGone(client: RecipeClient, { key }: KeyHead, { since, untilM
     for await (const change of changes) if (change.kind === "delete") return;
   } catch (cause) {
     signal.throwIfAborted();
-    // What comes next is forgotten.
+    // The changes after `since` are compacted, so the caller reads the queue again.
     if (!(cause instanceof BalsaError) || cause.code !== "COMPACTED") throw cause;
   } finally {
     clearTimeout(timer);

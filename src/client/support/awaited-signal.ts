@@ -1,14 +1,14 @@
 /**
  * @module
- * Signals that a program can wait for: while somebody listens, the program keeps running.
+ * Abort signals that keep the process alive while they have listeners.
  */
 
 import { isShared, onAbort } from "../../base/async/abort.ts";
 import { holdProgram } from "../../base/async/timer.ts";
 
 /**
- * An AbortController whose signal keeps the program running while it has listeners, as a MessagePort does. Without that
- * a program that only waits for the signal would end, since what leads to it is done in the background.
+ * An AbortController whose signal keeps the process alive while it has listeners, as a MessagePort does. Otherwise a
+ * program that only waits for the signal would exit, because the work that fires it runs in the background.
  */
 export class AwaitedSignal {
   readonly signal: AbortSignal;
@@ -29,14 +29,14 @@ export class AwaitedSignal {
     this.#controller.abort(reason);
   }
 
-  /** It will not fire: nobody waits for it any more. */
+  /** Declares that the signal will never fire, so its listeners no longer keep the process alive. */
   retire(): void {
     this.#ended = true;
     this.#listeners.clear();
     this.#onCounted();
   }
 
-  /** Listeners are counted where they come and go: no platform tells their number. */
+  /** Tracks listeners by wrapping the add and remove methods: no platform exposes their number. */
   #count(signal: AbortSignal): void {
     const add = signal.addEventListener.bind(signal) as EventMethod;
     const remove = signal.removeEventListener.bind(signal) as EventMethod;
@@ -89,11 +89,11 @@ function refreshBeforeReads(signal: AbortSignal, refresh: () => void): void {
 }
 
 /**
- * Whether the listener only ends a request with the signal. Such a request keeps the program running by itself; and
- * Node's fetch leaves its listener behind when it has ended, which nothing but its place in the stack gives away.
+ * Whether the listener only cancels a request. Such a request keeps the process alive by itself. Node's fetch also
+ * leaves its listener behind when it ends, and only the stack trace identifies that listener.
  */
 function waitsForAnswer(listener: unknown): boolean {
-  return isShared(listener) || /\bundici\b/.test(new Error("who listens").stack ?? "");
+  return isShared(listener) || /\bundici\b/.test(new Error("stack probe").stack ?? "");
 }
 
 type EventMethod = (

@@ -1,6 +1,6 @@
 /**
  * @module
- * Base64 (RFC 4648 §4) on any platform, quick enough for values of a megabyte.
+ * Base64 (RFC 4648 §4) on any platform, fast enough for values of a megabyte.
  */
 
 const characters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
@@ -23,7 +23,7 @@ export function base64Of(bytes: Uint8Array): string {
   return new TextDecoder().decode(text);
 }
 
-/** Of base64 as nodes send it: padded, and without anything else in it. */
+/** Decodes base64 as nodes send it: padded, with no other characters. */
 export function bytesOfBase64(base64: string): Uint8Array {
   const text = new TextEncoder().encode(base64);
   const padded = base64.endsWith("==") ? 2 : base64.endsWith("=") ? 1 : 0;
@@ -34,7 +34,7 @@ export function bytesOfBase64(base64: string): Uint8Array {
       (at(bitsOf, at(text, from + 1)) << 12) |
       (at(bitsOf, at(text, from + 2)) << 6) |
       at(bitsOf, at(text, from + 3));
-    // What would lie behind the end of the array is dropped: that is the padding.
+    // Writes past the end of the array are ignored, which drops the padding.
     bytes[to++] = bits >> 16;
     bytes[to++] = bits >> 8;
     bytes[to++] = bits;

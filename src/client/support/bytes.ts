@@ -1,20 +1,25 @@
 /**
  * @module
- * Keys and values: text or bytes in a program, and as paths, queries and JSON carry them.
+ * Converts keys and values between text or bytes and their forms in paths, queries and JSON.
  */
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { base64Of, bytesOfBase64 } from "./base64.ts";
 import { warnOnce } from "./warn.ts";
 
-/** Text is UTF-8. */
+/** A key or value. Strings are encoded as UTF-8. */
 export type KeyLike = string | Uint8Array;
 
 export function bytesOf(value: KeyLike): Uint8Array {
   return typeof value === "string" ? new TextEncoder().encode(value) : value;
 }
 
-/** The text that a key or a value is; throws a TypeError when its bytes are not UTF-8. */
+/**
+ * Decodes a key or value as text. Throws a TypeError if the bytes are not UTF-8.
+ *
+ * @example
+ * for await (const item of client.list({ prefix: "users/" })) console.log(textOf(item.key));
+ */
 export function textOf(bytes: Uint8Array): string {
   if (bytes === undefined)
     warnOnce(
@@ -23,12 +28,14 @@ export function textOf(bytes: Uint8Array): string {
   return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
 }
 
-/** Every byte but the unreserved ones and `/` as %XX; a segment of dots too, which a URL would swallow. */
+/**
+ * The URL path of a key. Escapes all but unreserved bytes and `/` as %XX. Dots are escaped too: URLs drop dot segments.
+ */
 export function keyPath(key: KeyLike): string {
   return `/key/${escaped(bytesOf(key), /[A-Za-z0-9_~/-]/)}`;
 }
 
-/** As `keyPath`, of a key in a cache group. */
+/** Like `keyPath`, for a key in a cache group. */
 export function cachePath(group: string, key: KeyLike): string {
   return `/_geecache/${encodeURIComponent(group)}/${escaped(bytesOf(key), /[A-Za-z0-9_~/-]/)}`;
 }
@@ -46,18 +53,18 @@ export function jsonField(name: string, value: KeyLike): Record<string, string> 
   return isUtf8(bytes) ? { [name]: textOf(bytes) } : { [`${name}Base64`]: base64Of(bytes) };
 }
 
-/** The bytes that an answer has under `name` or `nameBase64`; undefined when it has neither. */
+/** The bytes of the response field `name` or `nameBase64`; undefined if neither exists. */
 export function bytesIn(fields: Readonly<Record<string, unknown>>, name: string): Uint8Array | undefined {
   const [text, base64] = [fields[name], fields[`${name}Base64`]];
   if (typeof text === "string") return bytesOf(text);
   return typeof base64 === "string" ? bytesOfBase64(base64) : undefined;
 }
 
-/** As `bytesIn`; throws a BalsaError `INTERNAL` when there are none. */
+/** Like `bytesIn`, but throws a BalsaError `INTERNAL` if the field is missing. */
 export function requiredBytesIn(fields: Readonly<Record<string, unknown>>, name: string): Uint8Array {
   const bytes = bytesIn(fields, name);
   if (bytes !== undefined) return bytes;
-  throw new BalsaError("INTERNAL", `the answer has no ${name}`);
+  throw new BalsaError("INTERNAL", `the response has no ${name}`);
 }
 
 function isUtf8(bytes: Uint8Array): boolean {

@@ -7,11 +7,11 @@ import { BalsaError } from "../../base/errors/balsa-error.ts";
 
 /** A block of the stream, ended by an empty line. */
 export interface StreamEvent {
-  /** The last id that the stream has given, in this block or before; "" before the first. */
+  /** The last id in the stream, from this block or an earlier one; "" before the first. */
   readonly id: string;
-  /** "" when the block names none. */
+  /** The event type; "" if the block has none. */
   readonly event: string;
-  /** Undefined when the block has none: then it is no event, but its id counts. */
+  /** Undefined if the block has no data. It is then not an event, but its id still applies. */
   readonly data: string | undefined;
 }
 
@@ -20,7 +20,7 @@ export class EventStreamReader {
   #event = "";
   #data: string[] = [];
 
-  /** What this line ends, if anything. */
+  /** Consumes a line, and returns the block that it completes, if any. */
   take(line: string): StreamEvent | undefined {
     if (line === "") return this.#end();
     const colon = line.indexOf(":");
@@ -41,13 +41,13 @@ export class EventStreamReader {
   }
 }
 
-/** The largest value as base64 in JSON, twice (with what it was before), and some room. */
+/** Twice the largest value as base64 in JSON (a change may include the previous value), plus a margin. */
 const lineLengthMax = 32 * 1024 * 1024;
 
 /**
- * The lines, without their ends; the empty ones too. What follows the last end is no line.
+ * Yields the lines, including empty ones, without their terminators. Drops an unterminated last line.
  *
- * Throws a BalsaError `INTERNAL` when a line is longer than any that a node sends, and what the pieces throw.
+ * Throws a BalsaError `INTERNAL` if a line is longer than any that a node sends, and passes on errors of `chunks`.
  */
 export async function* linesOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<string, void, void> {
   const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -63,7 +63,7 @@ export async function* linesOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerato
       yield line.endsWith("\r") ? line.slice(0, -1) : line;
     }
     length += text.length;
-    if (length > lineLengthMax) throw new BalsaError("INTERNAL", "the node sends a line without an end");
+    if (length > lineLengthMax) throw new BalsaError("INTERNAL", "the node sends a line that is too long");
     if (text !== "") pieces.push(text);
   }
 }

@@ -1,6 +1,6 @@
 /**
  * @module
- * What a call is refused with before anything is sent, and how errors name the call that they belong to.
+ * Errors for invalid arguments, and the prefix that names the failed call in an error's message.
  */
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
@@ -20,12 +20,12 @@ export class OptionError extends RangeError {
   readonly outcome: Outcome = "not-applied";
 }
 
-/** What an error says beside the call that it names. */
+/** Each error's message without the call prefix. */
 const ownWords = new WeakMap<BalsaError | OptionError, string>();
 
 /**
- * The error, with the call and what it was given before its own words: `put("visits"): …`. Of calls within calls, the
- * outermost is named: that is the one in the program.
+ * Prefixes the error's message with the call and its argument: `put("visits"): …`. For nested calls only the outermost
+ * is named, since that is the one in the user's code.
  */
 export function named(cause: unknown, call: string, given?: unknown): unknown {
   if (!(cause instanceof BalsaError || cause instanceof OptionError)) return cause;
@@ -39,12 +39,12 @@ export function named(cause: unknown, call: string, given?: unknown): unknown {
   return error;
 }
 
-/** What the error says, for who has called no function but typed a command. */
+/** The error's message without the call prefix, for users of the command line. */
 export function withoutCall(error: BalsaError): string {
   return ownWords.get(error) ?? error.message;
 }
 
-/** Does the work; an error of it names the call. */
+/** Runs `work`, and prefixes its errors with the call. */
 export async function about<T>(call: string, given: unknown, work: () => Promise<T>): Promise<T> {
   try {
     return await work();
@@ -53,7 +53,7 @@ export async function about<T>(call: string, given: unknown, work: () => Promise
   }
 }
 
-/** A value as a program would write it, cut short, and without what may be a secret. */
+/** Formats a value for a message: as in source code, shortened, and without possible secrets. */
 export function shown(value: unknown): string {
   if (typeof value === "string") return quoted(value, lengthMax);
   if (typeof value === "function") return "a function";
@@ -67,7 +67,7 @@ export function shown(value: unknown): string {
   return texts.length === 0 ? "{}" : `{ ${texts.join(", ")}${fields.length > fieldsMax ? ", …" : ""} }`;
 }
 
-/** Of any realm: test runners such as Jest have their own Uint8Array. */
+/** Recognizes a Uint8Array of any realm: test runners such as Jest have their own. */
 export function isBytes(value: unknown): value is Uint8Array {
   return Object.prototype.toString.call(value) === "[object Uint8Array]";
 }

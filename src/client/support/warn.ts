@@ -1,10 +1,10 @@
 /**
  * @module
- * Warnings to the author of the program that uses the client: each once.
+ * Warnings about misuse of the client, each emitted once.
  */
 
 const warned = new Set<string>();
-/** Names may come from data: what is remembered of them has a bound. */
+/** Bounds `warned`, since a warning may contain names that come from data. */
 const warningsMax = 100;
 
 interface Platform {
@@ -12,7 +12,7 @@ interface Platform {
   readonly console?: { warn(text: string): void };
 }
 
-/** As a process warning, or on the console where there is no process. */
+/** Emits a process warning, or writes to the console on platforms without `process`. */
 export function warnOnce(text: string): void {
   if (warned.has(text) || warned.size >= warningsMax) return;
   warned.add(text);

@@ -1,17 +1,17 @@
 /**
  * @module
- * The nodes that a client may ask, and which of them it asks first.
+ * A client's endpoints, and which of them it tries first.
  */
 
 import { base64Of } from "../support/base64.ts";
 import { OptionError, shown } from "../support/refusal.ts";
 
-/** In the order of the list, beginning with the one that answered last. */
+/** Endpoints are tried in list order, starting with the one that responded last. */
 export class Endpoints {
   readonly urls: readonly URL[];
   #preferred = 0;
 
-  /** `access` decides what a text without a scheme means. Throws an OptionError for a list or an URL that cannot be used. */
+  /** `access` decides the scheme of an endpoint that has none. Throws an OptionError for an invalid list or URL. */
   constructor(texts: readonly string[], protocols: readonly string[], access: Access = {}) {
     this.urls = texts.map((text) => parseEndpoint(text, protocols, access));
     if (this.urls.length === 0) throw new OptionError("a client needs at least one endpoint");
@@ -21,12 +21,12 @@ export class Endpoints {
     return this.urls.length;
   }
 
-  /** Where a call begins: the index of the endpoint that answered last. */
+  /** The index at which a call starts: the endpoint that responded last. */
   get first(): number {
     return this.#preferred;
   }
 
-  /** The endpoint of an index that may count on beyond the end of the list. */
+  /** The endpoint at an index, which wraps around the end of the list. */
   at(index: number): URL {
     const url = this.urls[index % this.urls.length];
     if (url === undefined) throw new RangeError(`there is no endpoint ${index}`);
@@ -42,7 +42,7 @@ export class Endpoints {
     if (this.#preferred === index % this.urls.length) this.prefer(index + 1);
   }
 
-  /** Whether it is one of these endpoints: no other server may see tokens and what is stored. */
+  /** Whether the URL is one of these endpoints. No other server may see tokens or stored data. */
   knows(url: URL): boolean {
     return this.urls.some((own) => isSameServer(own, url) && prefixOf(own) === prefixOf(url));
   }
@@ -67,7 +67,7 @@ export class Endpoints {
   }
 }
 
-/** A node may have turned to TLS, but one with TLS is never asked without. */
+/** Allows an upgrade to TLS, but never a downgrade. */
 function isSameServer(own: URL, url: URL): boolean {
   const isSecureEnough = own.protocol === url.protocol || url.protocol === "https:";
   return own.hostname === url.hostname && portOf(own) === portOf(url) && isSecureEnough;
@@ -112,13 +112,13 @@ export function basicAuthorization({ username, password }: URL): string {
   return `Basic ${base64Of(Uint8Array.from(text, (character) => character.charCodeAt(0)))}`;
 }
 
-/** The URL standard leaves a scheme's own port out. */
+/** The URL's port, or the scheme's default port, which `URL.port` omits. */
 export function portOf({ port, protocol }: URL): number {
   if (port !== "") return Number(port);
   return protocol === "https:" ? 443 : 80;
 }
 
-/** How the client says who it is, and knows the nodes. */
+/** The client's TLS options and token. */
 interface Access {
   readonly tls?: unknown;
   readonly token?: unknown;
@@ -127,7 +127,7 @@ interface Access {
 const loopback = /^(?:[^/]*@)?(?:localhost|127(?:\.\d{1,3}){3}|\[::1\])(?::\d*)?(?:\/|$)/i;
 
 function parseEndpoint(given: string, protocols: readonly string[], { tls, token }: Access): URL {
-  // An URL object will do, too.
+  // Also accepts a URL object.
   const text = String(given);
   // A missing scheme must not expose a token or a password on the network.
   const hasSecret = token !== undefined || /^[^/]*@/.test(text);

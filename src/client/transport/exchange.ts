@@ -1,6 +1,6 @@
 /**
  * @module
- * One request and its answer within their time, whole or as a stream, and how far it came when it failed.
+ * One request and its response, buffered or streamed, with timeouts. An error records whether the request was sent.
  */
 
 import { onAbort } from "../../base/async/abort.ts";
@@ -17,13 +17,13 @@ import {
 } from "./transport.ts";
 
 export interface Exchange extends Pick<TransportRequest, "method" | "endpoint" | "path" | "headers" | "body"> {
-  /** Counted from the call to the last byte of the answer; of a stream, to the end of its head. */
+  /** The time limit until the last byte of the response; for a stream, until the end of its head. */
   readonly timeoutMs: number;
-  /** Counted to the end of the answer's head, where that shall come sooner than the rest. */
+  /** A shorter time limit for the response's head. */
   readonly headTimeoutMs?: number;
-  /** Each ends the exchange, a stream too. */
+  /** Each signal cancels the exchange, including an open stream. */
   readonly signals?: readonly (AbortSignal | undefined)[];
-  /** Whether the program may end while it is under way. Default false. */
+  /** Whether the process may exit while the request is in flight. Default false. */
   readonly background?: boolean | undefined;
 }
 
@@ -31,7 +31,7 @@ export interface Answer extends Pick<TransportAnswer, "status" | "headers"> {
   readonly body: Uint8Array;
 }
 
-/** An answer whose body is still to come. Whoever has it calls `close` in the end. */
+/** A response whose body has not been read yet. Its owner must call `close`. */
 export interface OpenAnswer extends Pick<TransportAnswer, "status" | "headers" | "chunks"> {
   close(): void;
 }
@@ -49,7 +49,7 @@ export class ExchangeError extends Error {
   }
 }
 
-/** More than a node answers with: the largest value as base64 in JSON, and some room. */
+/** Larger than any response of a node: the largest value as base64 in JSON, plus a margin. */
 const answerBytesMax = 128 * 1024 * 1024;
 
 /** Throws an ExchangeError, or a BalsaError for a request that cannot be sent. */
@@ -63,7 +63,7 @@ export async function exchange(transport: Transport, asked: Exchange): Promise<A
   }
 }
 
-/** As `exchange`, and a success is left open, so that its body can be read as it comes. */
+/** Like `exchange`, but leaves the body of a 200 open for streaming. */
 export async function openExchange(transport: Transport, asked: Exchange): Promise<Answer | OpenAnswer> {
   const attempt = new Attempt(transport, { ...asked, headTimeoutMs: asked.headTimeoutMs ?? asked.timeoutMs });
   try {
@@ -79,7 +79,7 @@ export async function openExchange(transport: Transport, asked: Exchange): Promi
   }
 }
 
-/** One request on its way. */
+/** One request in flight. */
 class Attempt {
   readonly #transport: Transport;
   readonly #asked: Exchange;
@@ -98,7 +98,7 @@ class Attempt {
     const start = this.#asked.background === true ? startBackgroundTimer : setTimeout;
     const timer = start(() => {
       this.#timedOut = true;
-      this.#end(`no answer within ${timeoutMs} ms`);
+      this.#end(`no response within ${timeoutMs} ms`);
     }, timeoutMs);
     this.#timers.push(timer);
     return timer;
@@ -134,7 +134,7 @@ class Attempt {
     return { status, headers, chunks, close };
   }
 
-  /** Nothing ends it any more, and it waits for nothing. */
+  /** Removes the signal listeners and the timers. */
   release(): void {
     for (const unlink of this.#unlink) unlink();
     for (const timer of this.#timers) clearTimeout(timer);
@@ -147,7 +147,7 @@ class Attempt {
   #failure(cause: unknown): unknown {
     if (cause instanceof BalsaError || !isError(cause)) return cause;
     const why = this.#ending.reason ?? cause;
-    // What is no TransportError is a fault of this side, of which nothing is certain.
+    // Any other error is a local failure, after which the request may have been sent.
     const sent = cause instanceof TransportError ? cause.sent : true;
     return new ExchangeError(wordsOf(why), { sent, timedOut: this.#timedOut });
   }

@@ -27,7 +27,7 @@ export class FetchTransport implements Transport {
         "there is no fetch here; in Node.js, import balsa/client without the condition browser",
       );
     const url = urlOf(base, path);
-    // What a cache has is never newer than what the store has. A redirect is followed by the client, if at all.
+    // A cached response may be stale, so caching is off. The client follows redirects itself.
     const options = { method, headers, signal: aborting.signal, redirect: "manual", ...cacheOption } as const;
     let response: Response;
     try {
@@ -42,13 +42,13 @@ export class FetchTransport implements Transport {
     return new FetchAnswer(response);
   }
 
-  /** The platform keeps the connections, and ends them. */
+  /** Does nothing: the platform manages the connections. */
   close(): void {
     return undefined;
   }
 }
 
-/** Some platforms have no cache, and refuse the option. */
+/** Some platforms have no cache, and reject the option. */
 const cacheOption = typeof Request === "function" && "cache" in Request.prototype ? { cache: "no-store" } : {};
 
 class FetchAnswer implements TransportAnswer {
@@ -62,7 +62,7 @@ class FetchAnswer implements TransportAnswer {
     this.#response = response;
   }
 
-  /** Read by hand: not every browser's streams can be iterated. */
+  /** Uses a reader, because not every browser's streams are iterable. */
   get chunks(): AsyncIterable<Uint8Array> {
     return chunksOf(this.#response);
   }
@@ -72,7 +72,7 @@ class FetchAnswer implements TransportAnswer {
     let bytes = 0;
     for await (const chunk of this.chunks) {
       bytes += chunk.byteLength;
-      if (bytes > bytesMax) throw new TransportError("the answer is too large", true);
+      if (bytes > bytesMax) throw new TransportError("the response is too large", true);
       chunks.push(chunk);
     }
     const [only, more] = chunks;
@@ -106,19 +106,19 @@ async function* chunksOf({ body }: Response): AsyncGenerator<Uint8Array, void, v
 const dots = /\/(?:\.|%2e){1,2}(?=\/|$)/i;
 
 /**
- * URLs drop segments of dots, escaped or not. So the slashes of such a key are escaped, which to a node is the same.
- * Throws a BalsaError `BAD_REQUEST` for the keys `.` and `..`, which have no slash.
+ * URLs drop dot segments, even escaped ones. So the slashes of such a key are escaped, which a node treats as the same
+ * key. Throws a BalsaError `BAD_REQUEST` for the keys `.` and `..`, which have no slash.
  */
 function urlOf(base: string, target: string): string {
   const [path = "", query] = target.split("?", 2);
   const end = query === undefined ? "" : `?${query}`;
   if (!dots.test(path)) return `${base}${path}${end}`;
   const [, family = "", rest = ""] = /^(\/[^/]*\/)(.*)$/.exec(path) ?? [];
-  if (!rest.includes("/")) throw new BalsaError("BAD_REQUEST", "fetch cannot ask for the keys . and ..");
+  if (!rest.includes("/")) throw new BalsaError("BAD_REQUEST", "fetch cannot request the keys . and ..");
   return `${base}${family}${rest.replaceAll("/", "%2F")}${end}`;
 }
 
-/** How Node, Bun and Deno say that there never was a connection. Browsers do not tell. */
+/** The codes with which Node, Bun and Deno report that no connection was made. Browsers do not report it. */
 const neverConnected = /^(?:ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UND_ERR_CONNECT_TIMEOUT|ConnectionRefused)$/;
 const connecting = /^(?:connect|getaddrinfo|bind)$/;
 

@@ -1,6 +1,6 @@
 /**
  * @module
- * The client's requests over node:http, and with TLS over node:https, which is loaded for the first of them.
+ * The client's transport over node:http and node:https. The latter is loaded on first use.
  */
 
 import { Agent, type ClientRequest, type IncomingMessage, request as startRequest } from "node:http";
@@ -14,7 +14,7 @@ import { portOf, prefixOf } from "./endpoints.ts";
 import { isTlsAnswer, refusesClient, tlsFailureOf } from "./tls-failure.ts";
 import { type Transport, type TransportAnswer, TransportError, type TransportRequest, wordsOf } from "./transport.ts";
 
-/** A machine that is gone does not refuse a connection; it just never answers. */
+/** The connect timeout: a machine that is down does not refuse a connection, it never responds. */
 const connectMsMax = 1_000;
 
 export class NodeTransport implements Transport {
@@ -33,7 +33,7 @@ export class NodeTransport implements Transport {
   request(asked: TransportRequest): Promise<TransportAnswer> {
     if (asked.endpoint.protocol === "http:") return send(asked, this.#agent);
     this.#secureAgent ??= makeSecureAgent(this.#options, this.#tls).catch((cause: unknown) => {
-      this.#secureAgent = undefined; // The files may be there for the next request.
+      this.#secureAgent = undefined; // The files may exist by the next request.
       throw cause;
     });
     return this.#secureAgent.then(async (agent) => {
@@ -64,8 +64,8 @@ async function makeSecureAgent(options: AgentOptions, tls: TlsOptions): Promise<
 }
 
 /**
- * No connection was made. The cluster may have another authority by now, and the files may have been replaced: they hold
- * for the next connections, unless they cannot be used.
+ * Reloads the TLS files after a failed connection: the cluster may have a new CA, and the files may have been replaced.
+ * New connections use them, unless they are invalid.
  */
 async function readAgain(agent: SecureAgent, tls: TlsOptions): Promise<void> {
   if (![tls.ca, tls.cert, tls.key].some(isPath)) return;
@@ -82,7 +82,7 @@ async function readContext(tls: TlsOptions): Promise<SecureContext> {
 async function pemOf(source: string | Uint8Array | undefined): Promise<string | undefined> {
   if (source === undefined) return undefined;
   const bytes = isPath(source) ? await readPath(source) : Buffer.from(source);
-  // Of files that were put together without a line end between them, OpenSSL would read the first alone.
+  // If files were concatenated without a line break, OpenSSL would read only the first.
   return bytes.toString("latin1").replaceAll("----------BEGIN ", "-----\n-----BEGIN ");
 }
 
@@ -102,7 +102,7 @@ function send(asked: TransportRequest, agent: Agent): Promise<TransportAnswer> {
     const isSecure = asked.endpoint.protocol === "https:";
     const request = start(asked, agent);
     let sent = false;
-    // Both listeners stay for as long as the request lives: an error that comes late has to find one.
+    // Both listeners stay for the life of the request, so that a late error is still handled.
     request.on("error", (error) => reject(failureOf(error, asked.endpoint, sent)));
     request.on("response", (response) => resolve(new NodeAnswer(response)));
     const connecting = setTimeout(() => {
@@ -117,12 +117,13 @@ function send(asked: TransportRequest, agent: Agent): Promise<TransportAnswer> {
         clearTimeout(connecting);
       };
       if (socket.connecting) {
-        // The machine is there: a handshake may take several ways there and back, and a busy node.
+        // The machine is up, so the connect timeout ends: a handshake takes several round trips, and the node may be
+        // busy.
         socket.once("connect", () => clearTimeout(connecting));
-        // With TLS, nothing of the request leaves before the node is known by its certificate.
+        // With TLS, no part of the request is sent before the node's certificate is verified.
         socket.once(isSecure ? "secureConnect" : "connect", connected);
       }
-      // One that failed at once, without a network for example, never was a connection.
+      // A socket that failed immediately, for example without a network, was never connected.
       else if (!socket.destroyed) connected();
     });
     asked.ending.onEnd(() => void request.destroy(asked.ending.reason));
@@ -169,7 +170,7 @@ class NodeAnswer implements TransportAnswer {
     this.headers = firstValues(response.headers);
     this.chunks = response;
     this.#response = response;
-    // Between the head and the body, and between two reads, nobody else listens.
+    // There is no other listener between the head and the body, or between two reads.
     response.on("error", (error) => {
       this.#failure ??= error;
     });
@@ -179,7 +180,7 @@ class NodeAnswer implements TransportAnswer {
     const response = this.#response;
     return new Promise((resolve, reject) => {
       const fail = (): void => {
-        const why = this.#failure === undefined ? "the answer broke off" : wordsOf(this.#failure);
+        const why = this.#failure === undefined ? "the response was interrupted" : wordsOf(this.#failure);
         reject(new TransportError(why, true));
       };
       if (response.destroyed) return fail();
@@ -187,7 +188,7 @@ class NodeAnswer implements TransportAnswer {
       let bytes = 0;
       response.on("data", (chunk: Uint8Array) => {
         bytes += chunk.byteLength;
-        if (bytes > bytesMax) response.destroy(new Error("the answer is too large"));
+        if (bytes > bytesMax) response.destroy(new Error("the response is too large"));
         else chunks.push(chunk);
       });
       response.on("end", () => resolve(Buffer.concat(chunks)));

@@ -1,6 +1,6 @@
 /**
  * @module
- * Why a TLS connection to a node failed, in words that say what to do. Node.js tells by the codes of OpenSSL.
+ * Turns OpenSSL's error codes for a failed TLS connection into messages with advice.
  */
 
 const untrusted: ReadonlySet<string> = new Set([
@@ -15,35 +15,35 @@ const untrusted: ReadonlySet<string> = new Set([
 
 const byCode: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED:
-    "the certificate of the node or of its authority has expired: renew it, or set the clock of this machine right",
+    "the certificate of the node or of its CA has expired: renew it, or set the clock of this machine right",
   CERT_NOT_YET_VALID:
-    "the certificate of the node or of its authority is not valid yet: is the clock of this machine right?",
+    "the certificate of the node or of its CA is not valid yet: is the clock of this machine right?",
   INVALID_PURPOSE: "the certificate of the node is one for clients: the node needs its own",
 };
 
-/** The failure of a connection over TLS. Undefined when TLS has nothing to do with it. */
+/** The message for a failed TLS connection; undefined if TLS is not the cause. */
 export function tlsFailureOf(error: Error, host: string): string | undefined {
   const code = "code" in error ? String(error.code) : "";
   if (untrusted.has(code))
-    return "the certificate of the node is from an authority that is not trusted here: trust that of the cluster (ca.crt)";
+    return "the certificate of the node is from a CA that is not trusted here: trust the cluster's CA (ca.crt)";
   if (Object.hasOwn(byCode, code)) return byCode[code];
   if (code === "ERR_TLS_CERT_ALTNAME_INVALID") {
-    return `the certificate of the node is not for ${host}${namesIn(error)}: ask it by such a name, or add this one to it`;
+    return `the certificate of the node is not for ${host}${namesIn(error)}: connect with one of its names, or add this one to it`;
   }
   if (/wrong version number|packet length too long|record layer failure|unknown protocol/.test(error.message))
     return "this port speaks plain HTTP and no TLS: its endpoint begins with http://";
-  if (refusesClient(error)) return "the node refuses the certificate of this client, or wants one";
+  if (refusesClient(error)) return "the node rejects the certificate of this client, or requires one";
   return error.message.startsWith("Client network socket disconnected before secure TLS")
     ? "the connection ended before TLS had begun"
     : undefined;
 }
 
-/** The other side ends a handshake so. It has looked at no request then. */
+/** Whether the node aborted the handshake over the client's certificate. It has then read no request. */
 export function refusesClient(error: Error): boolean {
   return /\balert (?:bad certificate|certificate|unknown ca|access denied|unsupported certificate)/.test(error.message);
 }
 
-/** TLS begins to answer a plain request with an alert, which is no HTTP. */
+/** Whether the response to a plain HTTP request is a TLS alert. */
 export function isTlsAnswer(error: Error): boolean {
   const packet: unknown = "rawPacket" in error ? error.rawPacket : undefined;
   return typeof packet === "object" && packet !== null && "0" in packet && packet[0] === alertRecord;
@@ -51,7 +51,7 @@ export function isTlsAnswer(error: Error): boolean {
 
 const alertRecord = 21;
 
-/** What the certificate has instead: `, but for localhost, 10.0.0.1`. */
+/** The names that the certificate does cover: `, but for localhost, 10.0.0.1`. */
 function namesIn(error: Error): string {
   const certificate: unknown = "cert" in error ? error.cert : undefined;
   if (typeof certificate !== "object" || certificate === null || !("subjectaltname" in certificate)) return "";

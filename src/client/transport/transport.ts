@@ -1,6 +1,6 @@
 /**
  * @module
- * How requests reach a node: the one interface between the client and its platform (node:http, or fetch).
+ * The interface between the client and its platform's HTTP stack (node:http or fetch).
  */
 
 /** Cancels one request, like an AbortSignal but much cheaper. */
@@ -8,19 +8,21 @@ export class Ending {
   #reason: Error | undefined;
   #onEnd: (() => void) | undefined;
 
-  /** Why it was ended; undefined while it was not. */
+  /** Why the request was cancelled; undefined if it was not. */
   get reason(): Error | undefined {
     return this.#reason;
   }
 
-  /** Only the first time counts. */
+  /** Cancels the request. Only the first call has an effect. */
   end(reason: Error): void {
     if (this.#reason !== undefined) return;
     this.#reason = reason;
     this.#onEnd?.();
   }
 
-  /** There is one listener: whoever carries out the request. It is called at once when that is ended already. */
+  /**
+   * Sets the only listener, which belongs to the transport. Calls it immediately if the request is already cancelled.
+   */
   onEnd(listener: () => void): void {
     this.#onEnd = listener;
     if (this.#reason !== undefined) listener();
@@ -30,42 +32,44 @@ export class Ending {
 export interface TransportRequest {
   readonly method: "GET" | "PUT" | "DELETE" | "POST" | "PATCH";
   readonly endpoint: URL;
-  /** Below the endpoint's prefix, with its query, escaped. It has to arrive as it is, segments of dots included. */
+  /**
+   * The escaped path and query, relative to the endpoint's prefix. It must be sent unchanged, including dot segments.
+   */
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: Uint8Array | undefined;
-  /** Whether the program may end while this request is under way. Only Node can tell the difference. */
+  /** Whether the process may exit while this request is in flight. Only Node makes that distinction. */
   readonly background: boolean;
-  /** Ends the request, and the answer's body too. */
+  /** Cancels the request, including the response's body. */
   readonly ending: Ending;
 }
 
-/** The head of an answer, and its body as it comes: by one of `whole` and `chunks`. */
+/** A response's head, and its body, which is read with either `whole` or `chunks`. */
 export interface TransportAnswer {
   readonly status: number;
   /** Names in lower case; a repeated header's first value. */
   readonly headers: ReadonlyMap<string, string>;
-  /** Fails when the connection breaks before the body's proper end. */
+  /** Fails if the connection breaks before the body is complete. */
   readonly chunks: AsyncIterable<Uint8Array>;
-  /** The whole body. Fails as `chunks` does, and when the body is larger. */
+  /** Reads the complete body. Fails like `chunks`, and if the body exceeds `bytesMax`. */
   whole(bytesMax: number): Promise<Uint8Array>;
 }
 
 export interface Transport {
-  /** Of the endpoints that it can reach, as URLs have them: `http:`, `https:`. */
+  /** The supported URL protocols: `http:`, `https:`. */
   readonly protocols: readonly string[];
   /** Replaces the client's `token`. Commands set it for a token file. */
   tokenSource?: { read(): Promise<string> } | undefined;
   /**
-   * Resolves with the head of the answer. Rejects with a TransportError; with a BalsaError `BAD_REQUEST` for what it
-   * cannot send.
+   * Resolves with the response's head. Rejects with a TransportError, or with a BalsaError `BAD_REQUEST` if the request
+   * cannot be sent.
    */
   request(asked: TransportRequest): Promise<TransportAnswer>;
-  /** Ends the connections that are kept for later requests. */
+  /** Closes the pooled connections. */
   close(): void;
 }
 
-/** There is no answer, or not all of it. */
+/** The response is missing or incomplete. */
 export class TransportError extends Error {
   /** Whether the node may have seen the request. False only when that is certain. */
   readonly sent: boolean;
@@ -77,7 +81,7 @@ export class TransportError extends Error {
   }
 }
 
-/** Text that says why, also where the error has no message of its own: one over several addresses of a name. */
+/** The error's message, with a fallback for errors that have none, such as a failure at each of a host's addresses. */
 export function wordsOf(error: Error): string {
   if (error.message !== "") return error.message;
   const code = "code" in error ? String(error.code) : "";

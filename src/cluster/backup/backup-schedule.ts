@@ -1,9 +1,9 @@
 /**
  * @module
- * Backups that a node makes by itself: one after the other into a directory, the oldest removed.
+ * Scheduled backups: a node writes them to a directory and removes the oldest.
  *
- * What is there decides what is due. So a restart neither skips a backup nor makes one more, and nothing is removed
- * before there is a newer one.
+ * The files in the directory determine when the next backup is due, so a restart neither skips nor adds one. A backup
+ * is removed only after a newer one exists.
  */
 
 import { readdir, rm, stat } from "node:fs/promises";
@@ -18,19 +18,19 @@ import { saveBackup, unfinishedPattern } from "./save-backup.ts";
 
 export interface BackupSource {
   readonly nodeId: string;
-  /** Asks the cluster for a backup. */
+  /** Requests a backup from the cluster. */
   readonly request: () => Promise<AsyncIterable<Uint8Array>>;
   readonly say: (level: LogLine["level"], message: string, fields: LogLine["fields"]) => void;
-  /** Told when the newest backup was made, in milliseconds since 1970, each time that it is looked for. */
+  /** Receives the newest backup's time, in Unix milliseconds, after each scan of the directory. */
   readonly onNewest: (timeMs: number) => void;
-  /** Ends it, also in the middle of a backup. */
+  /** Stops the schedule, even during a backup. */
   readonly signal: AbortSignal;
 }
 
-/** Tests have their own. */
+/** Replaced in tests. */
 export interface WallClock {
   now(): number;
-  /** Over at once when the signal aborts. */
+  /** Resolves early when the signal aborts. */
   pause(ms: number, signal: AbortSignal): Promise<void>;
 }
 
@@ -39,13 +39,13 @@ const processClock: WallClock = {
   pause: (ms, signal) => sleep(ms, signal, { background: true }),
 };
 
-/** After a failure; a leader is elected long before. */
+/** The delay after a failure. Much longer than an election. */
 const retryMs = 60_000;
-/** The clock may be set meanwhile, and a timer takes no more than 24 days. */
+/** Bounds one sleep: the wall clock may be adjusted meanwhile, and timers overflow after 24 days. */
 const pauseMsMax = 60 * 60 * 1000;
 const ending = ".balsa";
 
-/** Makes backups once the node is ready, until it ends. */
+/** Runs scheduled backups from when the node is ready until it stops. */
 export function scheduleBackups(
   node: BalsaNode & { readonly board: Board; makeClient(): BalsaClient },
   plan: BackupPlan,
@@ -64,7 +64,7 @@ export function scheduleBackups(
   node
     .ready()
     .then(() => keepBackups(plan, { nodeId: node.id, request, say, onNewest, signal }))
-    // A node that ends before it is ready says so itself.
+    // A node that stops before it is ready reports the cause itself.
     .catch(() => undefined)
     .finally(() => client.close());
 }
@@ -104,7 +104,7 @@ async function warnIfOpen({ directory }: BackupPlan, { nodeId, say }: BackupSour
   }
 }
 
-/** Milliseconds until the newest backup is old enough; 0 and below: now. */
+/** Milliseconds until the next backup is due. Zero or less means now. */
 async function untilDue(
   { directory, everyMs }: BackupPlan,
   { nodeId, onNewest }: BackupSource,
@@ -126,7 +126,7 @@ async function backUp({ directory, keep }: BackupPlan, source: BackupSource, clo
   for (const { name } of (await backupsIn(directory, nodeId, clock)).slice(0, -keep)) await rm(join(directory, name));
 }
 
-/** `n1-20260102T030405Z.balsa`: nodes may share a directory. */
+/** For example `n1-20260102T030405Z.balsa`. The id lets nodes share a directory. */
 function nameOf(nodeId: string, timeMs: number): string {
   const time = new Date(timeMs).toISOString().replace(/[-:]|\.\d+/g, "");
   return `${nodeId}-${time}${ending}`;
@@ -137,7 +137,10 @@ interface FoundBackup {
   readonly timeMs: number;
 }
 
-/** This node's, the oldest first. Those from the future were made before the clock was set back: they count as old. */
+/**
+ * Lists this node's backups, oldest first. A future time means that the clock was turned back, so such a backup counts
+ * as oldest.
+ */
 async function backupsIn(directory: string, nodeId: string, clock: WallClock): Promise<readonly FoundBackup[]> {
   const found: FoundBackup[] = [];
   for (const name of await readdir(directory)) {
@@ -150,7 +153,7 @@ async function backupsIn(directory: string, nodeId: string, clock: WallClock): P
   return found.sort((one, other) => one.timeMs - other.timeMs);
 }
 
-/** What an earlier process has left. */
+/** Removes the partial files that an earlier process left. */
 async function removeUnfinished(directory: string, nodeId: string): Promise<void> {
   for (const name of await readdir(directory)) {
     if (name.startsWith(`${nodeId}-`) && unfinishedPattern.test(name)) await rm(join(directory, name), { force: true });

@@ -26,7 +26,7 @@ import { type BackupTarget, saveBackup } from "./save-backup.ts";
 export interface OfflineBackupOptions {
   /** The directory of a stopped node. */
   readonly data: string;
-  /** Where to write. The copy of the directory lies beside a file, and in the temporary directory for a stream. */
+  /** Where to write. The directory is copied next to a target file, or to the temporary directory for a stream. */
   readonly path: BackupTarget;
   readonly withTokens: boolean;
   readonly onBytes: (bytes: number) => void;
@@ -34,7 +34,7 @@ export interface OfflineBackupOptions {
 }
 
 export interface OfflineBackup extends WholeBackup {
-  /** What is wrong with the directory, so that the backup may lack writes that the node acknowledged; null: nothing. */
+  /** The damage because of which the backup may lack writes that the node acknowledged. Null if there is none. */
   readonly loss: string | null;
 }
 

@@ -1,6 +1,6 @@
 /**
  * @module
- * Writes a backup to a file that is whole or not there, or to a stream.
+ * Writes a backup atomically to a file, or to a stream.
  */
 
 import { randomBytes } from "node:crypto";
@@ -9,7 +9,7 @@ import { StorageError } from "../../base/errors/balsa-error.ts";
 import { copyBackup, readBackup, type WholeBackup } from "../../storage/backup/backup-file.ts";
 import { orStorageError, privateFileMode, renameDurably } from "../../storage/disk/files.ts";
 
-/** What an unfinished file is called beside the name that it is to get. */
+/** Matches the suffix of a backup's temporary file. */
 export const unfinishedPattern: RegExp = /\.[0-9a-f]{8}\.unfinished$/;
 
 /** Stdout or a pipe. The backup is verified as it passes, so a failure leaves a part of it there. */
@@ -24,7 +24,9 @@ export type BackupTarget = string | BackupSink;
 
 type BackupRequest = () => Promise<AsyncIterable<Uint8Array>>;
 
-/** Throws a StorageError when the disk fails, a BackupFormatError for bytes that are no backup, and what `request` throws. */
+/**
+ * Throws a StorageError if the disk fails, and a BackupFormatError for invalid data. Propagates errors of `request`.
+ */
 export async function saveBackup(
   target: BackupTarget,
   request: BackupRequest,
@@ -43,8 +45,8 @@ export async function saveBackup(
 }
 
 /**
- * `request` asks for the bytes once the file can be written. They go to a temporary name beside `path`, are synced, read
- * again and verified; only then does the file get its name, in place of one that had it. Durable when it resolves.
+ * Calls `request` once the file is open. The bytes are written to a temporary file next to `path`, synced, read back
+ * and verified. Only then does the file replace `path`. Durable when it resolves.
  */
 async function saveToFile(
   path: string,

@@ -1,8 +1,8 @@
 /**
  * @module
- * A node that ended because a disk is full is started again once there is space, by `balsa serve`.
+ * Lets `balsa serve` restart a node that stopped on a full disk, once space is free.
  *
- * LevelDB refuses every write after one that failed, until it is opened again. So a new start is needed in any case.
+ * After a failed write, LevelDB rejects all writes until it is reopened. So a restart is always needed.
  */
 
 import { sleep } from "../../base/async/timer.ts";
@@ -11,12 +11,12 @@ import { isLoss } from "../host/end-cause.ts";
 
 const lookMs = 1_000;
 
-/** Did a node end, or not start, because a disk is full? Then nothing is wrong with its data. */
+/** Whether a node stopped, or failed to start, only because a disk is full. Its data is then intact. */
 export function isForWantOfSpace(cause: unknown): boolean {
   return isDiskFull(cause) && !isLoss(cause);
 }
 
-/** So much has to be free before a node is started: LevelDB writes when it is opened. */
+/** How many more bytes must be free before a node starts. LevelDB writes when it is opened. */
 async function missingBytes(directory: string): Promise<number> {
   const space = await diskSpaceOf(directory);
   if (space === null) return 0;
@@ -25,8 +25,7 @@ async function missingBytes(directory: string): Promise<number> {
 }
 
 /**
- * Resolves once there is space, at the earliest after a second, or when `signal` aborts. `say` is told once, and only
- * when space is missing.
+ * Resolves once enough space is free, after at least `waitMs`, or when `signal` aborts. Logs once if space is missing.
  */
 export async function spaceIn(
   directory: string,

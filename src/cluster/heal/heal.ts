@@ -1,11 +1,11 @@
 /**
  * @module
- * How a node that has lost its log, or what the log no longer holds, becomes a new member in its own place, unless it can
- * keep its state (`keep-state.ts`).
+ * Resyncs a node that has lost its log, or data that the log no longer holds. It rejoins as a new member with the same
+ * id, unless it can keep its state (`keep-state.ts`).
  *
- * It has forgotten what it acknowledged and whom it voted for, so it must not count as who it was. It does what
- * `balsa member replace` does: the cluster gives up the old incarnation by a committed change, then this directory
- * joins as a new one, a learner first. Every step can be gone on from after a crash.
+ * The node has forgotten its acknowledgements and its vote, so it must not count as the old member. The steps are those
+ * of `balsa member replace`: the cluster commits the removal of the old incarnation, then this directory joins as a new
+ * one, first as a learner. Every step can be resumed after a crash.
  */
 
 import { join } from "node:path";
@@ -26,7 +26,7 @@ import { keepIntactLog, setAside } from "./set-aside.ts";
 const dayMs = 24 * 60 * 60 * 1_000;
 const timesADayMax = 3;
 
-/** Resolves once the directory is that of a new node, told to join. Throws a StartError when a person has to decide. */
+/** Resolves once the directory is ready to start again. Throws a StartError if an operator has to decide. */
 export async function heal(directory: DataDirectory, loss: string, surroundings: Surroundings): Promise<void> {
   const { identity } = directory;
   if (identity === null) throw new StartError(loss);
@@ -40,24 +40,24 @@ export async function heal(directory: DataDirectory, loss: string, surroundings:
         `Give the node another one: ${advice}`,
     );
   }
-  // It brings LevelDB, and whoever imports Balsa has to be told in words when that is missing.
+  // Imported lazily: it loads LevelDB, whose absence must cause a clear error instead of breaking the import of Balsa.
   const { keepState } = await import("./keep-state.ts");
   if (record.givenUp === null && (await keepState(directory, identity, loss))) {
     await writeRecord(directory.path, { loss: null, givenUp: null, healedAt: [...lately, Date.now()] });
     say(
       "error",
-      `${loss}. This node keeps its state, and neither votes nor acknowledges until all voters have answered`,
+      `${loss}. This node keeps its state, and neither votes nor acknowledges until all voters have responded`,
     );
     return;
   }
   const places = await knownPlaces(directory, identity, peers);
   if (places.length === 0) {
     throw new StartError(
-      `${loss}. No other member is known that could refill it: name one with --peer URL, or restore a backup ` +
+      `${loss}. No other member is known that could resync it: name one with --peer URL, or restore a backup ` +
         "(balsa snapshot restore)",
     );
   }
-  say("error", `${loss}. This node neither votes nor acknowledges until its cluster has taken it in anew`);
+  say("error", `${loss}. This node neither votes nor acknowledges until its cluster has added it again`);
   const place = new LostPlace(identity, places, surroundings);
   const givenUp = record.givenUp ?? null;
   if (givenUp === null || givenUp.incarnation === identity.incarnation) {
@@ -78,7 +78,7 @@ export async function heal(directory: DataDirectory, loss: string, surroundings:
 
 // An empty LevelDB is held open to keep a second process from healing the same directory. Its lock ends with the process.
 
-/** Throws a StartError when another process heals the directory, or has done so since it was opened. */
+/** Throws a StartError if another process is resyncing the directory, or has done so since it was opened. */
 export async function whileHealing(directory: DataDirectory, work: () => Promise<void>): Promise<void> {
   const { path, identity } = directory;
   const place = join(path, "healing");

@@ -1,10 +1,10 @@
 /**
  * @module
- * A node that has lost its log keeps what it has applied, and its place in the cluster.
+ * Lets a node that has lost its log keep its applied state and its membership.
  *
- * All that is applied is committed, so the log may begin again after it. What the log held beyond that is forgotten, and
- * so is whom the node voted for. It is as if the disk had been set back to an earlier time: the node neither votes nor
- * acknowledges until all other voters have answered (`src/raft/rollback/inquiry.ts`), and then gets only what it lacks.
+ * Every applied entry is committed, so the log can restart after the last one. Later entries and the node's vote are
+ * lost. This is equivalent to a rollback: the node neither votes nor acknowledges until all other voters have responded
+ * (`src/raft/rollback/inquiry.ts`), and then receives only what it lacks.
  */
 
 import { join } from "node:path";
@@ -22,12 +22,12 @@ import { threadEntry } from "../package-files.ts";
 import { noteLoss } from "./record.ts";
 import { putLogAside } from "./set-aside.ts";
 
-/** From this level on, the others remember how far the node was. */
+/** From this cluster version on, the other members record this node's durable position. */
 const levelMin = 2;
 
 /**
- * False, with nothing changed, when the state is lost too, nobody else votes, or the last loss is not forgiven yet: then only
- * a refill helps. After a crash in between, it is done again.
+ * Returns false and changes nothing if the state is lost too, there is no other voter, or an earlier rollback is
+ * unresolved. Only a full resync helps then. Safe to repeat after a crash.
  */
 export async function keepState(directory: DataDirectory, identity: DirectoryIdentity, loss: string): Promise<boolean> {
   const { path: dataDirectory, logDirectory, watermarkFile } = directory;
@@ -36,7 +36,7 @@ export async function keepState(directory: DataDirectory, identity: DirectoryIde
   if (known === null || known.isSetBack) return false;
   const snapshot = await snapshotOfState(directory, identity);
   if (snapshot === null) return false;
-  // Until all is done, a start must not take the new log for the old one.
+  // Recorded first, so that a restart before the last step does not mistake the new log for the old one.
   await noteLoss(dataDirectory, loss);
   await putLogAside(directory);
   await beginLogAfter(snapshot, { identity, dataDirectory, directory: logDirectory, watermarkFile });
@@ -44,7 +44,7 @@ export async function keepState(directory: DataDirectory, identity: DirectoryIde
   return true;
 }
 
-/** Of all that is applied; null when that cannot be used. */
+/** Takes a snapshot of the applied state. Null if the state cannot be used. */
 async function snapshotOfState(
   directory: DataDirectory,
   identity: DirectoryIdentity,
@@ -55,7 +55,7 @@ async function snapshotOfState(
   const jobs = new PoolJobs(threadEntry("job").href);
   try {
     const opened = await withStoreHere(config, async (store) => {
-      // It makes none when there is one already.
+      // Does nothing if that snapshot already exists.
       await store.ask("snapshotTaken", [{ kind: "takeSnapshot" }]);
       return store.opened;
     });

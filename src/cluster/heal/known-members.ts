@@ -1,6 +1,6 @@
 /**
  * @module
- * Where a node that cannot start finds its cluster: what it was told, and the members that its state names.
+ * Where a node that cannot start looks for its cluster: the configured URLs, and the members in its state.
  */
 
 import { realpath } from "node:fs/promises";
@@ -11,13 +11,13 @@ import { generationPath, readCurrentGeneration, stateDatabaseOptions } from "../
 import type { NodePlace } from "../join/node-calls.ts";
 import { loadLevel } from "../package-files.ts";
 
-/** Each once. */
+/** Returns each endpoint once. */
 export async function knownPlaces(
   directory: DataDirectory,
   { nodeId, begin }: DirectoryIdentity,
   peers: readonly string[],
 ): Promise<readonly NodePlace[]> {
-  const members = await membersInState(directory.stateDirectory).catch(() => null); // It may be what is damaged.
+  const members = await membersInState(directory.stateDirectory).catch(() => null); // The state may be the damaged part.
   const addresses = Object.entries(members ?? {}).flatMap(([id, { httpAddr }]) => (id === nodeId ? [] : [httpAddr]));
   const joined = begin.kind === "join" ? [begin.url] : [];
   return [...new Set([...addresses, ...peers, ...joined])];

@@ -1,6 +1,6 @@
 /**
  * @module
- * How a node that does not know any more whose its directory is finds out, and what it does if nothing there says so.
+ * Recovers a directory whose `identity.json` is missing or damaged.
  */
 
 import { readFile, realpath } from "node:fs/promises";
@@ -20,15 +20,16 @@ import { beginAnew, keepIntactLog } from "./set-aside.ts";
 const pollMs = 500;
 
 /**
- * Restores `identity.json` from the watermark. If that is lost too, the directory is of no use: it is put aside once a
- * cluster with a leader has this node as a member at these very addresses, and the node joins anew. True then.
+ * Restores `identity.json` from the watermark. If that is lost too, the directory is unusable. Its data is then set
+ * aside, once a cluster with a leader lists this node at the same addresses, and the node rejoins. Returns true only in
+ * that case.
  *
- * Leaves what it cannot heal to `openDataDirectory`, which says what to do.
+ * Other damage is left to `openDataDirectory`, which reports it with advice.
  */
 export async function healIdentity(options: NodeOptions, calls: NodeCalls): Promise<boolean> {
   const { id, data, heal: mayHeal } = options;
   if (!(await isIdentityLost(data))) return false;
-  requireReadable(data); // What belongs to another user is not lost.
+  requireReadable(data); // Files that belong to another user are unreadable, not lost.
   const say = (level: LogLine["level"], message: string): void =>
     options.log({ level, actor: "main", message, fields: {} });
   const what = `identity.json in ${data} is missing or damaged`;
@@ -56,14 +57,17 @@ export async function healIdentity(options: NodeOptions, calls: NodeCalls): Prom
   return true;
 }
 
-/** What can still be read of the file may show that the directory was given to the wrong node. */
+/** Whether the readable part of the file shows that the directory belongs to another node. */
 async function namesAnother(data: string, id: string): Promise<boolean> {
   const text = await readFile(join(data, "identity.json"), "utf8").catch(() => "");
   const named = /"nodeId": "([^"]+)"/.exec(text)?.[1];
   return named !== undefined && named !== id;
 }
 
-/** Null when nobody is known to ask, or those who answer do not have this node here. Waits while nobody answers or leads. */
+/**
+ * Returns null if no endpoint is known, or the cluster does not list this node at these addresses. Waits while no node
+ * responds or there is no leader.
+ */
 async function findPlace(
   directory: DataDirectory,
   options: NodeOptions,
@@ -86,9 +90,9 @@ async function findPlace(
   return null;
 }
 
-/** Throws a StartError while another process has the log: it may have lost the file while it runs. */
+/** Throws a StartError if another process has the log open: the file may have been lost while that node runs. */
 async function requireUnused({ path, logDirectory }: DataDirectory): Promise<void> {
-  // It brings LevelDB, and whoever imports Balsa has to be told in words when that is missing.
+  // Imported lazily: it loads LevelDB, whose absence must cause a clear error instead of breaking the import of Balsa.
   const { lockDirectory } = await import("../../storage/log/directory-lock.ts");
   await (await lockDirectory(join(logDirectory, "in-use"), path))();
 }

@@ -1,6 +1,6 @@
 /**
  * @module
- * The member that a node was before it lost its data, as its cluster sees it: whether it can be given up, and that it is.
+ * Removes the old member of a node that has lost its data, once that is safe.
  */
 
 import { sleep } from "../../base/async/timer.ts";
@@ -13,15 +13,15 @@ import type { HealingRecord } from "./record.ts";
 
 export interface Surroundings {
   readonly calls: NodeCalls;
-  /** URLs of other nodes that this one was told. */
+  /** The configured URLs of other nodes. */
   readonly peers: readonly string[];
   readonly say: (level: "info" | "warn" | "error", message: string) => void;
   readonly signal?: AbortSignal | undefined;
-  /** Of silence under the old name, the first time; twice as much each time more. */
+  /** How long the old member must be unresponsive. Doubles with each resync within a day. */
   readonly silenceMs: number;
 }
 
-/** Who asks: with an incarnation that the cluster may know, or, after the loss of the whole directory, with none. */
+/** The node that wants to rejoin. `incarnation` is null if its entire directory was lost. */
 export interface Claimant {
   readonly nodeId: string;
   readonly clusterId: string;
@@ -32,29 +32,29 @@ const pollMs = 500;
 const askTimeoutMs = 5_000;
 const removeTimeoutMs = 40_000;
 
-/** As one of the others lists it. */
+/** A member, as another node lists it. */
 export interface ListedMember {
   readonly id: string;
   readonly httpAddr: string;
   readonly raftAddr: string;
   readonly role: "voter" | "learner";
-  /** A learner that is to vote once it has caught up. */
+  /** Whether it is a learner that will be promoted once it has caught up. */
   readonly joining: boolean;
-  /** It answered the leader within an election timeout. */
+  /** Whether it responded to the leader within an election timeout. */
   readonly healthy: boolean;
-  /** Null when no leader answered. */
+  /** Null if no leader responded. */
   readonly matchIndex: number | null;
 }
 
-/** Why the node has to wait, in words; null when nothing is in its way. `id` is among the members. */
+/** Returns why the node has to wait, or null if it can be removed. `members` includes `id`. */
 export function obstacleFor(id: string, members: readonly ListedMember[]): string | null {
   const own = members.find((member) => member.id === id);
   const others = members.filter((member) => member.id !== id);
-  if (others.every(({ matchIndex }) => matchIndex === null)) return "no leader answers";
-  if (own?.healthy === true) return `the leader still hears a process that calls itself ${id}`;
+  if (others.every(({ matchIndex }) => matchIndex === null)) return "no leader responds";
+  if (own?.healthy === true) return `the leader still reaches a process with the id ${id}`;
   // A learner that does not respond may never catch up. It is in no quorum, so the check below does not depend on it.
   const joining = others.find((member) => member.joining && member.healthy);
-  if (joining !== undefined) return `${joining.id} is catching up, and one member at a time is refilled`;
+  if (joining !== undefined) return `${joining.id} is catching up, and one member at a time is resynced`;
   const voters = members.filter(({ role }) => role === "voter");
   const silent = others.filter(({ role, healthy }) => role === "voter" && !healthy);
   const answering = voters.filter((voter) => voter.id !== id && voter.healthy);
@@ -63,7 +63,7 @@ export function obstacleFor(id: string, members: readonly ListedMember[]): strin
   return names === "" ? "the others alone are no quorum" : `without ${names} the others are no quorum`;
 }
 
-/** Where the cluster was found, and what it says. */
+/** The members, and the URL that listed them. */
 interface View {
   readonly url: string;
   readonly members: readonly ListedMember[];
@@ -84,12 +84,15 @@ export class LostPlace {
     this.#surroundings = surroundings;
   }
 
-  /** How the cluster lists it; undefined when it does not, or nobody answers. */
+  /** Returns the member as the cluster lists it. Undefined if it is not listed or no node responds. */
   async find(): Promise<ListedMember | undefined> {
     return (await this.#view())?.members.find(({ id }) => id === this.#identity.nodeId);
   }
 
-  /** Resolves once nothing has been in the way for so long. `before`: what an earlier process had asked for. */
+  /**
+   * Resolves once removal has been safe for `silenceMs`. `before` is the removal that an earlier process requested, if
+   * any.
+   */
   async awaitConsent(
     before: HealingRecord["givenUp"],
     silenceMs: number,
@@ -100,25 +103,25 @@ export class LostPlace {
       this.#surroundings.signal?.throwIfAborted();
       const view = await this.#view();
       const own = view?.members.find(({ id }) => id === nodeId);
-      // Without a leader, a node may have applied little yet, and name nobody.
+      // Without a leader, a node may have applied too little to list this member.
       if (view !== null && own === undefined && isLed(view)) {
         if (before !== null) return { url: view.url, learner: before.learner };
         throw new StartError(
-          `${nodeId} was removed from its cluster, and its data is damaged: nothing is to be refilled`,
+          `${nodeId} was removed from its cluster, and its data is damaged: it cannot be resynced`,
         );
       }
       const obstacle =
         view === null
-          ? (this.#denial ?? `none of ${this.#places.join(", ")} answers`)
+          ? (this.#denial ?? `none of ${this.#places.join(", ")} responds`)
           : obstacleFor(nodeId, view.members);
-      // Who answers in its name may be the one that has replaced it.
+      // The process that responds under this id may be its replacement.
       if (view !== null && own?.healthy === true) await this.#isOwn(view.url, own);
       if (view === null || own === undefined || obstacle !== null) {
         freeSince = null;
         this.#tell(`waiting to be refilled: ${obstacle}`);
       } else {
         freeSince ??= performance.now();
-        this.#tell(`waiting until nobody has answered as ${nodeId} for ${silenceMs / 1_000} s`);
+        this.#tell(`waiting until no process has responded as ${nodeId} for ${silenceMs / 1_000} s`);
         if (performance.now() - freeSince >= silenceMs && (await this.#isOwn(view.url, own))) {
           return { url: view.url, learner: own.role === "learner" && !own.joining };
         }
@@ -127,7 +130,7 @@ export class LostPlace {
     }
   }
 
-  /** Resolves once the cluster counts the old incarnation no more. */
+  /** Resolves once the cluster has removed the old incarnation. */
   async giveUp(url: string): Promise<void> {
     const { nodeId } = this.#identity;
     for (;;) {
@@ -150,8 +153,9 @@ export class LostPlace {
   }
 
   /**
-   * False when that is not known. Throws a StartError when the member is another directory by now: the cluster changes an
-   * address only for the incarnation that it knows. Here the address stays what it is.
+   * Whether the member has this node's incarnation; false if unknown. Throws a StartError if another directory has
+   * replaced it. The probe is an update with unchanged addresses, which the cluster accepts only from the listed
+   * incarnation.
    */
   async #isOwn(url: string, { httpAddr, raftAddr }: ListedMember): Promise<boolean> {
     const { nodeId, incarnation } = this.#identity;
@@ -162,13 +166,13 @@ export class LostPlace {
     const answer = await asked.catch(() => null);
     if (answer?.body["code"] === "MEMBER_EXISTS") {
       throw new StartError(
-        `another data directory is ${nodeId} in its cluster by now, and this one is damaged: nothing is to be refilled`,
+        `another data directory is ${nodeId} in its cluster by now, and this one is damaged: it cannot be resynced`,
       );
     }
     return answer?.status === 200;
   }
 
-  /** Of the first that belongs to the same cluster and knows a leader, else of any that answers. */
+  /** Returns the first listing from this cluster that has a leader, else any listing from this cluster. */
   async #view(): Promise<View | null> {
     this.#denial = null;
     const views = await Promise.all(this.#places.map((place) => this.#viewAt(place).catch(() => null)));
@@ -217,7 +221,7 @@ function listedOf(value: unknown): ListedMember {
 // A node that lost its whole directory replaces its old member only at the addresses that the cluster has for it. So a
 // mistyped `--id` removes no other member.
 
-/** As `join`; a refusal that is due to an earlier directory of this node ends once the cluster has given that one up. */
+/** Like `join`. If the join is rejected because of this node's earlier directory, removes that member and retries. */
 export async function joinOrReclaim(
   url: string,
   request: JoinRequest,

@@ -1,6 +1,6 @@
 /**
  * @module
- * What a directory keeps of its healing, in `healing.json`, so that a crash at any step is gone on from.
+ * The progress of a resync, stored in `healing.json` so that it can resume after a crash at any step.
  */
 
 import { readFile } from "node:fs/promises";
@@ -9,19 +9,19 @@ import { isError } from "../../base/errors/caught.ts";
 import { errorCode, writeFileDurably } from "../../storage/disk/files.ts";
 
 export interface HealingRecord {
-  /** What is lost, in words, until a new member has taken the place; null: nothing. */
+  /** Describes the lost data, until the resync has prepared the directory. Null if nothing is lost. */
   readonly loss: string | null;
-  /** The incarnation that the cluster was asked to give up, and whether it was to stay a learner; null: none yet. */
+  /** The incarnation whose removal was requested, and whether it was a permanent learner. Null before that request. */
   readonly givenUp: { readonly incarnation: string; readonly learner: boolean } | null;
   /** Why no node may start on this directory again: its log contradicts the cluster's. Absent otherwise. */
   readonly divergence?: string;
-  /** Milliseconds since 1970, of each time that it was healed lately. */
+  /** The times of recent resyncs, in Unix milliseconds. */
   readonly healedAt: readonly number[];
 }
 
 export const emptyRecord: HealingRecord = { loss: null, givenUp: null, healedAt: [] };
 
-/** Without one, and when it is damaged, the directory was never healed: what is lost is found again. */
+/** A missing or damaged file counts as an empty record. Any loss is then detected again. */
 export async function readRecord(directory: string): Promise<HealingRecord> {
   try {
     const record: unknown = JSON.parse(await readFile(pathIn(directory), "utf8"));
@@ -36,12 +36,12 @@ export async function writeRecord(directory: string, record: HealingRecord): Pro
   await writeFileDurably(pathIn(directory), Buffer.from(`${JSON.stringify(record, null, 2)}\n`));
 }
 
-/** For the next start: what a node that runs has found to be lost. */
+/** Records a loss that a running node has detected, for its next start. */
 export async function noteLoss(directory: string, loss: string): Promise<void> {
   await writeRecord(directory, { ...(await readRecord(directory)), loss });
 }
 
-/** For all later starts. */
+/** Records a divergence, which blocks all later starts. */
 export async function noteDivergence(directory: string, divergence: string): Promise<void> {
   await writeRecord(directory, { ...(await readRecord(directory)), divergence });
 }

@@ -107,7 +107,9 @@ export class RepairServer {
     return problem("NO_LEADER", waiting);
   }
 
-  /** Names no cluster, so that other nodes, also of older releases, do not take this one for a source of members. */
+  /**
+   * Omits the cluster id, so that other nodes, including older releases, do not use this one as a source of members.
+   */
   #status(): object {
     return {
       id: this.#options.id,
@@ -122,7 +124,7 @@ export class RepairServer {
   }
 }
 
-/** Returns the function that passes a new connection to `speakHttp`, with TLS as the port's mode demands. */
+/** Returns the function that passes a new connection to `serveHttp`, with TLS as the port's mode demands. */
 function acceptorOf(tls: PortTls, speakHttp: (socket: Socket) => void): (socket: Socket) => void {
   if (tls.mode === "off") return speakHttp;
   const { cert, key } = tls.credentials;

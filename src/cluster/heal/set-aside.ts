@@ -1,6 +1,6 @@
 /**
  * @module
- * Where the damaged parts of a directory wait until the node has been refilled: beside their place, as `log.damaged`.
+ * Keeps the damaged parts of a directory under names such as `log.damaged` until the resync is complete.
  */
 
 import { access } from "node:fs/promises";
@@ -15,27 +15,27 @@ import { errorCode, makeDirectoryDurably, removeDurably, renameDurably } from ".
 import { DiskLogFiles } from "../../storage/log/disk-log-files.ts";
 import { SegmentLog } from "../../storage/log/segments/segment-log.ts";
 
-/** Leaves a directory without any data. The log is kept for who wants to look at it; state and snapshots are only removed. */
+/** Empties the directory. The log is kept for inspection, and the state and the snapshots are deleted. */
 export async function setAside(directory: DataDirectory): Promise<void> {
   const { logDirectory, stateDirectory, snapshotDirectory } = directory;
   for (const path of [stateDirectory, snapshotDirectory]) await removeDurably(path);
   await putLogAside(directory);
-  // Any of them may be what a link to another disk points at.
+  // Any of them may be the target of a link to another disk.
   for (const path of [logDirectory, stateDirectory, snapshotDirectory]) await makeDirectoryDurably(path);
 }
 
-/** Leaves state and snapshots where they are. */
+/** Moves only the log aside. The state and the snapshots stay. */
 export async function putLogAside(directory: DataDirectory): Promise<void> {
   for (const path of keptOf(directory)) await moveAside(path);
   await makeDirectoryDurably(directory.logDirectory);
 }
 
-/** The node has everything again. */
+/** Deletes the damaged parts, once the node has caught up. */
 export async function removeSetAside(directory: DataDirectory): Promise<void> {
   for (const path of keptOf(directory)) await removeDurably(asideOf(path));
 }
 
-/** The directory becomes a new one, of this owner. Before the last step it is still the old one, and empty. */
+/** Empties the directory and gives it a new identity. Until the last step it keeps the old identity. */
 export async function beginAnew(directory: DataDirectory, identity: DirectoryIdentity): Promise<void> {
   await setAside(directory);
   await writeLostIdentity(directory.path, identity, false);
@@ -45,7 +45,7 @@ function keptOf({ path, logDirectory, watermarkFile }: DataDirectory): readonly 
   return [logDirectory, watermarkFile, join(path, "begun")];
 }
 
-/** Also when an earlier process did it already. */
+/** Does nothing if the path is missing, as after an earlier process has moved it. */
 async function moveAside(path: string): Promise<void> {
   try {
     await access(path);

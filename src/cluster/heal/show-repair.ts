@@ -1,6 +1,6 @@
 /**
  * @module
- * Shows a repair that runs before the actors start on the node's HTTP port.
+ * Publishes the status of a repair on the node's HTTP port, before the actors start.
  */
 
 import { parseAddress } from "../../base/address/address.ts";

@@ -12,7 +12,7 @@ import { errorCode } from "../../storage/disk/files.ts";
 import { type SystemLock, tryLockDirectory } from "../../storage/disk/system-lock.ts";
 import { loadLevel } from "../package-files.ts";
 
-/** On the global object, since a program can hold this module twice: bundled, and as the package. */
+/** Stored on the global object, because a program can load this module twice: from a bundle and from the package. */
 const key = Symbol.for("balsa.directories");
 const global = globalThis as { [key]?: Map<string, string> };
 
@@ -52,7 +52,7 @@ export async function claimDirectory(path: string, nodeId: string): Promise<Syst
  * Throws a StartError if the directory is missing or empty, or a node runs on it.
  *
  * @example
- * await whileAtRest("./data", (root) => cp(root, copy, { recursive: true }));
+ * await withStoppedNode("./data", (root) => cp(root, copy, { recursive: true }));
  */
 export async function whileAtRest<Result>(directory: string, work: (root: string) => Promise<Result>): Promise<Result> {
   const names = await readdir(directory).catch((cause: unknown) => {

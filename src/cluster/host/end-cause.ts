@@ -1,13 +1,16 @@
 /**
  * @module
- * Why a node has ended.
+ * Classifies why a node stopped.
  */
 
 import { ActorEndedError } from "../../actors/runtime/threads.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import type { Beginning } from "../../storage/directory/data-directory.ts";
 
-/** What its operator has to change before it can run, when that showed only after it had started; else undefined. */
+/**
+ * Returns the message of an error that the operator must fix and that appeared only after startup. Undefined for other
+ * causes.
+ */
 export function refusalIn(cause: unknown): string | undefined {
   if (!(cause instanceof ActorEndedError)) return undefined;
   const { name, message } = cause.failure;
@@ -22,10 +25,10 @@ export function isDivergence(cause: unknown): cause is ActorEndedError {
   return cause instanceof ActorEndedError && cause.failure.name === "DivergedError";
 }
 
-/** The node founded a cluster, because its directory was lost, and has found the one that it is a member of. */
+/** A node bootstrapped a cluster because its directory was lost, and then found the cluster of which it is a member. */
 export class LostFounderError extends StartError {
   readonly clusterId: string;
-  /** How it gets its place back at its next start. */
+  /** How the node rejoins at its next start. */
   readonly begin: Beginning;
 
   constructor(message: string, clusterId: string, begin: Beginning) {

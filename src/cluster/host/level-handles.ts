@@ -1,9 +1,9 @@
 /**
  * @module
- * Main's own handles on the state's LevelDB directories.
+ * The main thread's handles on the state's LevelDB directories.
  *
- * LevelDB handles are shared by path inside a process, and the thread that opened one first must close it
- * last: threads that outlive it crash the process. So main opens before any worker and closes after all.
+ * Within a process, LevelDB handles are shared by path. The thread that opened one first must close it last, or the
+ * remaining threads crash the process. So the main thread opens before any worker and closes after all of them.
  */
 
 import type { Level } from "level";
@@ -14,7 +14,7 @@ import { loadLevel } from "../package-files.ts";
 export class Keepers {
   readonly #kept = new Map<string, Level<Uint8Array, Uint8Array>>();
 
-  /** Throws a StartError when another process has it open, a StorageError when it cannot be opened. */
+  /** Throws a StartError if another process has the database open, and a StorageError for other failures. */
   async keep(realPath: string): Promise<void> {
     if (this.#kept.has(realPath)) return;
     const Database = loadLevel();

@@ -22,7 +22,7 @@ export function newLocalToken(): string {
   return randomBytes(32).toString("base64url");
 }
 
-/** Where a node on this machine is, and what it takes from its owner. */
+/** The URL and the local token of a node on this machine. */
 export interface LocalDoor {
   readonly url: string;
   readonly token: string;
@@ -40,11 +40,11 @@ export class LocalAccess {
     return new Uint8Array(createHash("sha256").update(this.token).digest());
   }
 
-  /** For `readLocalDoor`, while the node runs. Only the owner of the file can read it. */
+  /** Writes the file that `readLocalEndpoint` reads while the node runs. Only its owner can read it. */
   async show(directory: string, url: string): Promise<void> {
     const path = join(directory, fileName);
     try {
-      // What was left by an earlier run may belong to others.
+      // A file from an earlier run may belong to another user.
       rmSync(path, { force: true });
       this.#path = path;
       await writeFile(path, `${JSON.stringify({ url, token: this.token })}\n`, { mode: privateFileMode, flag: "wx" });
@@ -80,8 +80,8 @@ function parseDoor(text: string): Partial<LocalDoor> {
 }
 
 /**
- * What is sent to these endpoints stays on this machine: their certificates may be for the names by which others know them,
- * and of any authority.
+ * Skips certificate verification. The traffic stays on this machine, and the certificates may be for external names and
+ * from any CA.
  */
 export function makeOwnClient(options: Omit<ClientOptions, "tls">): BalsaClient {
   return new BalsaClient(options, new NodeTransport({ rejectUnauthorized: false }));

@@ -1,6 +1,6 @@
 /**
  * @module
- * The credentials of a node's two ports: read before anything is started, and kept up to date while it runs.
+ * The TLS credentials of a node's two ports. They are read before startup, and reloaded while the node runs.
  */
 
 import { isLoopback, isUnspecified, parseAddress } from "../../base/address/address.ts";
@@ -42,14 +42,14 @@ export class NodeCredentials {
     return new NodeCredentials(options, kept);
   }
 
-  /** With the newest credentials. */
+  /** Returns the port's TLS mode and its latest credentials. */
   of(port: TlsPort): PortTls {
     const kept = this.#kept.get(port);
     const { mode = "required" } = (port === "http" ? this.#options.tls : this.#options.peerTls) ?? {};
     return kept === undefined || mode === "off" ? { mode: "off" } : { mode, credentials: kept.newest };
   }
 
-  /** Gives `onRenewed` what is taken up from now on, until `close`. */
+  /** Calls `onRenewed` after each reload, until `close`. */
   watch(onRenewed: (port: TlsPort, credentials: Credentials) => void): void {
     for (const [port, kept] of this.#kept) kept.watch((credentials) => onRenewed(port, credentials));
   }
@@ -59,27 +59,27 @@ export class NodeCredentials {
   }
 }
 
-/** Why clients would refuse the certificate where they are told to reach this node. */
+/** Returns why clients would reject the certificate at the advertised host, or undefined. */
 function clientFaultOf(options: NodeOptions, shown: Credentials): string | undefined {
   const host = hostForClients(options);
   if (host === undefined || isForHost(shown, host)) return undefined;
   return `clients are told to reach this node at ${host}, and its certificate for them does not name that`;
 }
 
-/** Undefined on loopback, where certificates may well be for other names. */
+/** Undefined on loopback, where a certificate for other names is common. */
 function hostForClients({ advertiseHttp, http }: NodeOptions): string | undefined {
   const host = parseAddress(advertiseHttp ?? http)?.host;
   return host === undefined || isLoopback(host) || isUnspecified(host) ? undefined : host;
 }
 
-/** Why they would refuse the credentials of the node `id`, in a sentence; undefined: nothing is known against them. */
+/** Why they would reject the credentials of node `id`; undefined if no problem is known. */
 export function peerFaultOf(id: string, { cert, ca = "" }: Credentials): string | undefined {
   const fault = ownCertificateFault(id, cert);
   if (fault !== undefined) return fault;
   const [leaf, ...others] = certificatesIn(cert);
   if (leaf === undefined || isTrustedBy(certificatesIn(ca), leaf, others)) return undefined;
   return (
-    `the certificate that ${id} has for other nodes is of an authority that ${id} itself does not accept: nodes with the ` +
-    "same --peer-tls-ca refuse it"
+    `the certificate that ${id} has for other nodes is from a CA that ${id} itself does not trust: nodes with the ` +
+    "same --peer-tls-ca reject it"
   );
 }

@@ -1,36 +1,39 @@
 /**
  * @module
- * How many connections a node takes, by how many files its process may have open: when none is left, LevelDB cannot
- * write, and the node ends.
+ * Derives a node's connection limits from the process's file descriptor limit. Without a free descriptor, LevelDB
+ * cannot write and the node stops.
  */
 
 import { readdirSync, readFileSync } from "node:fs";
 import type { NodeOptions } from "../options/options.ts";
 
-/** What of each kind a node has open at the same time at most. */
+/** The maximum number of concurrent connections of each kind. */
 export interface ConnectionBounds {
   /** HTTP connections that are served. */
   readonly connectionsMax: number;
-  /** HTTP connections beyond those: each may send one request, which is refused unless it asks how the node is. */
+  /**
+   * HTTP connections beyond `connectionsMax`. Each may send one request, which is rejected unless it asks for the
+   * node's health or status.
+   */
   readonly refusedConnectionsMax: number;
   readonly watchesMax: number;
   readonly peerConnectionsMax: number;
-  /** Of peers that have not said yet who they are. */
+  /** Peer connections that have not completed the handshake. */
   readonly peerStrangersMax: number;
-  /** That it makes itself, for cache groups: to their owners and to HTTP origins. */
+  /** Outgoing connections of cache groups, to key owners and HTTP origins. */
   readonly cacheConnectionsMax: number;
 }
 
 export interface OpenFiles {
-  /** Of the process; infinite where there is none. */
+  /** The process's limit. Infinity if it has none. */
   readonly limit: number;
-  /** Before the node is started. */
+  /** Descriptors in use before the node starts. */
   readonly open: number;
-  /** Nodes that share the limit. */
+  /** The number of nodes that share the limit. */
   readonly nodes: number;
 }
 
-/** The bounds where no limit is in the way. */
+/** The bounds when the descriptor limit is high enough. */
 export const fullBounds: ConnectionBounds = {
   connectionsMax: 12_000,
   refusedConnectionsMax: 1_000,
@@ -40,31 +43,31 @@ export const fullBounds: ConnectionBounds = {
   cacheConnectionsMax: 512,
 };
 
-/** Threads, two databases while they compact, a snapshot on its way in and one on its way out. */
+/** Descriptors for threads, two compacting databases, one incoming and one outgoing snapshot. */
 const ownFiles = 72;
-/** LevelDB keeps that share of the limit for tables that it reads (`MaxOpenFiles` in its env_posix.cc). */
+/** LevelDB uses this share of the limit for open tables (`MaxOpenFiles` in its env_posix.cc). */
 const tablesShare = 1 / 5;
-/** Of connections that may send one request each, if there is no room for more beside those that are served. */
+/** Overflow connections that are reserved before served connections are allotted. */
 const refusedConnectionsMin = 64;
-/** With fewer nobody could use the node. */
+/** With fewer connections the node would be unusable. */
 const connectionsMin = 16;
 const peerConnectionsMin = 8;
 const cacheConnectionsMin = 4;
-/** Of the room that there is. */
+/** The share of the available descriptors for cache connections. */
 const cacheShare = 1 / 20;
 
-/** As many as there is room for beside the files that the node needs for itself. */
+/** Returns the largest bounds that leave the node enough descriptors for its own files. */
 export function boundsWithin({ limit, open, nodes }: OpenFiles): ConnectionBounds {
   const room = ((1 - tablesShare) * limit - open) / nodes - ownFiles;
   const { connectionsMax, refusedConnectionsMax, watchesMax, peerConnectionsMax, peerStrangersMax } = fullBounds;
-  // Peers are dialled as well, so that each may have two connections.
+  // Each peer may have two connections: one accepted and one dialled.
   const peerShare = Math.min(1, room / 4 / (2 * peerConnectionsMax + peerStrangersMax));
   const peers = Math.max(peerConnectionsMin, Math.floor(peerConnectionsMax * peerShare));
   const strangers = Math.max(peerConnectionsMin / 2, Math.floor(peerStrangersMax * peerShare));
   const caches = Math.max(cacheConnectionsMin, Math.min(fullBounds.cacheConnectionsMax, Math.floor(room * cacheShare)));
   const httpRoom = room - 2 * peers - strangers - caches;
   const refusedMin = Math.max(connectionsMin / 4, Math.min(refusedConnectionsMin, Math.floor(httpRoom / 10)));
-  // Twice, since some that were refused are being closed while others come.
+  // Counted twice, because some overflow connections are still closing while new ones arrive.
   const served = Math.max(connectionsMin, Math.min(connectionsMax, Math.floor(httpRoom - 2 * refusedMin)));
   const refused = Math.max(refusedMin, Math.min(refusedConnectionsMax, Math.floor((httpRoom - served) / 2)));
   return {
@@ -77,7 +80,7 @@ export function boundsWithin({ limit, open, nodes }: OpenFiles): ConnectionBound
   };
 }
 
-/** The bounds of one of `nodes` nodes that this process is to have; logs when its limit is in the way. */
+/** Returns the bounds for one of `nodes` nodes in this process. Logs a warning if the descriptor limit reduces them. */
 export function chooseBounds(nodes: number, log: NodeOptions["log"]): ConnectionBounds {
   const files = readOpenFiles(nodes);
   const bounds = boundsWithin(files);
@@ -87,7 +90,7 @@ export function chooseBounds(nodes: number, log: NodeOptions["log"]): Connection
   return bounds;
 }
 
-/** What an operator is told when the limit is in the way; null when it is not. */
+/** The warning for the operator, or null if the descriptor limit is high enough. */
 export function describeShortage({ limit }: OpenFiles, bounds: ConnectionBounds): string | null {
   if (bounds.connectionsMax >= fullBounds.connectionsMax) return null;
   return (
@@ -97,24 +100,24 @@ export function describeShortage({ limit }: OpenFiles, bounds: ConnectionBounds)
   );
 }
 
-/** As it is now. `nodes` are to share it. */
+/** Reads the current limit and usage. `nodes` nodes will share them. */
 export function readOpenFiles(nodes: number): OpenFiles {
   const { platform } = process;
   if (platform === "win32") return { limit: Number.POSITIVE_INFINITY, open: 0, nodes };
   return { limit: platform === "linux" ? limitInProc() : limitInReport(), open: readdirSync("/dev/fd").length, nodes };
 }
 
-/** The soft limit; Node.js has raised it to the hard one when it started. */
+/** The soft limit, which Node.js raised to the hard limit at startup. */
 function limitInProc(): number {
   const [, soft = ""] = /^Max open files +(\d+)/m.exec(readFileSync("/proc/self/limits", "utf8")) ?? [];
   return soft === "" ? Number.POSITIVE_INFINITY : Number(soft);
 }
 
-/** The same as Node.js reports it, on every system but Windows. */
+/** The soft limit from Node's diagnostic report, which has it on all systems except Windows. */
 export function limitInReport(): number {
   const { report } = process; // Not imported: Deno's node:process lacks this export.
   if (report === undefined) return Number.POSITIVE_INFINITY;
-  // It would look up the names of all whom the process is connected to, one after the other.
+  // Otherwise the report does a sequential reverse DNS lookup for every connection.
   const settings: typeof report & { excludeNetwork?: boolean } = report;
   const { excludeNetwork = false } = settings;
   settings.excludeNetwork = true;

@@ -21,7 +21,10 @@ export function requireNodeJs(): void {
 // Under a test runner, nodes do not keep the process alive: a test whose hook timed out while a node started never gets
 // that node, so it cannot close it. Elsewhere a node keeps its process alive, as a server does.
 
-/** Mocha and Jest define one of them. Environment variables would not do: programs that a test starts inherit them. */
+/**
+ * Mocha and Jest define one of these. Environment variables would not work, because child processes of a test inherit
+ * them.
+ */
 const globalFunctions = ["describe", "suite"];
 
 export function isTestRunner(): boolean {
@@ -29,8 +32,8 @@ export function isTestRunner(): boolean {
 }
 
 /**
- * Node.js waits for its threads when it exits, and a thread for a disk that hangs. So if one goes on for `threadsMsMax`,
- * the process ends by SIGKILL instead of with `code`.
+ * On exit, Node.js waits for its threads, and a thread may be blocked on a hung disk. If one still runs after
+ * `threadsMsMax`, the process kills itself with SIGKILL instead of exiting with `code`.
  */
 export async function endProcess(code: number, threadsMsMax: number): Promise<never> {
   if (!(await endThreads(threadsMsMax))) process.kill(process.pid, "SIGKILL");

@@ -1,6 +1,6 @@
 /**
  * @module
- * Where a node stands, read from its board, and what its log lines say of that.
+ * Reads a node's Raft status from its shared counters, and derives log fields from it.
  */
 
 import { roleNumbers } from "../../actors/protocol/status.ts";
@@ -20,7 +20,7 @@ export function standingOn(board: Board): NodeStanding {
   };
 }
 
-/** Of a line that no actor says; nothing as long as the node knows no term. */
+/** The fields for a log line of the main thread. Empty until the node has a term. */
 export function standingFields({ term, commitIndex }: NodeStanding): LogLine["fields"] {
   return term === 0 ? {} : { term, index: commitIndex };
 }

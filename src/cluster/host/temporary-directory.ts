@@ -1,6 +1,6 @@
 /**
  * @module
- * Directories of nodes that keep nothing. What is left of them when the process exits is removed then.
+ * Temporary data directories. Any that remain are removed when the process exits.
  */
 
 import { rmSync } from "node:fs";
@@ -28,7 +28,7 @@ function removeAll(): void {
     try {
       rmSync(path, removal);
     } catch {
-      // A thread that still writes there ends with the process, and the system cleans its temporary directory.
+      // A thread may still be writing there. The OS cleans its temporary directory later.
     }
   }
 }

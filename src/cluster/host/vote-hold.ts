@@ -1,7 +1,7 @@
 /**
  * @module
- * Promises that earlier processes of this directory may have made to a leader (`src/raft/reads/lease.ts`). A node that starts
- * with other settings waits until the old promise has expired, because its core knows only the new one.
+ * Vote holds that earlier processes on this directory may have promised a leader (`src/raft/reads/lease.ts`). The core
+ * knows only the current length, so a node that starts with different settings waits until the old hold has expired.
  */
 
 import { sleep } from "../../base/async/timer.ts";
@@ -9,8 +9,8 @@ import { StorageError } from "../../base/errors/balsa-error.ts";
 import { readTextIfPresent, removeDurably, writeFileDurably } from "../../storage/disk/files.ts";
 
 /**
- * Waits until promises of the old length have expired, then stores the new length. 0: no promises, no file. Throws a
- * StorageError if the stored length cannot be read.
+ * Waits until vote holds of the old length have expired, then stores the new length. 0 means no holds and no file.
+ * Throws a StorageError if the stored length cannot be read.
  */
 export async function renewVoteHold(file: string, voteHoldMs: number): Promise<void> {
   const before = await readVoteHold(file);

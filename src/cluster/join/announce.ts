@@ -1,7 +1,7 @@
 /**
  * @module
- * How a node that is started at other addresses than its cluster knows tells the cluster so, and finds the others when
- * all of them are.
+ * Updates a node's addresses in the configuration after they have changed, and finds the other members if all have
+ * moved.
  */
 
 import type { PeerPlace } from "../../actors/runtime/context.ts";
@@ -13,7 +13,7 @@ import { type KnownMember, membersIn, type NodeCalls, type NodePlace } from "./n
 const pollMs = 200;
 const retryMs = 500;
 const askTimeoutMs = 2_000;
-/** Without a leader for so long, somebody has to help. */
+/** After this long without success, the node logs the command that an operator can run. */
 const patienceMs = 5_000;
 
 export interface Whereabouts {
@@ -26,11 +26,11 @@ export interface Whereabouts {
 export interface Surroundings {
   readonly clusterId: string;
   readonly calls: NodeCalls;
-  /** Where this node is asked itself. */
+  /** This node's own HTTP endpoint. */
   readonly own: NodePlace;
-  /** URLs that nodes may be found at now, wherever the cluster knows them. */
+  /** The current URLs of other nodes, which may differ from the configuration. */
   readonly peerUrls: readonly string[];
-  /** Dials peers where they are. */
+  /** Makes the transport dial these peers at the given addresses. */
   readonly expectPeers: (places: readonly PeerPlace[]) => Promise<void>;
   readonly signal: AbortSignal;
   readonly say: Say;
@@ -39,17 +39,17 @@ export interface Surroundings {
 type Say = (level: LogLine["level"], message: string) => void;
 
 /**
- * Tells the cluster the addresses of this node. It asks this node itself, then every other member that it knows. It ends
- * when one of them has made the change, when the cluster refuses it for good, or when `signal` aborts. Never rejects.
+ * Sends this node's addresses to the cluster: first through this node, then through each other known member. Resolves
+ * when the change is made or permanently rejected, or when `signal` aborts. Never rejects.
  *
- * If all members have moved, none finds another, and no leader can make the change. So this node asks the URLs of peers
- * that it was given for their addresses, and connects to them there. Once a majority is connected, it elects a leader.
+ * If all members have moved, they cannot connect, so no leader can make the change. This node therefore queries its
+ * peer URLs for the new Raft addresses and dials them. A connected majority then elects a leader.
  *
- * It says nothing before it hears a leader. The others refuse a process on a copy of the directory as long as the first one
- * runs, and that one must keep its place.
+ * Nothing is sent until this node has a leader. The others reject a process on a copy of the directory while the
+ * original runs, and the original must keep its addresses.
  *
- * What this node has applied may be older than what it told the cluster before it ended, so it believes that all is
- * well only once it has caught up.
+ * The applied configuration may predate an update that this node sent before its restart. So matching addresses count
+ * only once the node has caught up.
  */
 export async function announce(here: Whereabouts, surroundings: Surroundings): Promise<void> {
   const { calls, own: ownPlace, signal, say } = surroundings;
@@ -64,7 +64,7 @@ export async function announce(here: Whereabouts, surroundings: Surroundings): P
       const others = members.filter(({ id }) => id !== here.id).map(({ httpAddr }) => httpAddr);
       const why = (await hearsLeader(calls, ownPlace, signal))
         ? await tryAll([ownPlace, ...others], here, surroundings)
-        : `${here.id} hears no leader, and the cluster knows it at ${own.httpAddr} / ${own.raftAddr}`;
+        : `${here.id} has no leader, and the cluster knows it at ${own.httpAddr} / ${own.raftAddr}`;
       if (why === null || signal.aborted) return;
       if (performance.now() - startedAt >= patienceMs && said !== why) {
         say("error", `${why}. Run: ${command(here)} --endpoints URL-OF-A-MEMBER`);
@@ -79,8 +79,8 @@ export async function announce(here: Whereabouts, surroundings: Surroundings): P
 }
 
 /**
- * Tells a node that is to join where the members are, as one of them says: it has to know them before it knows the cluster.
- * Only certificates without a node's URI need it, so it is no matter when it fails.
+ * Gives a joining node the members' addresses, read from one member's `/status`, before it has a configuration. Only
+ * certificates without a node URI need this, so a failure is ignored.
  */
 export async function meetMembers(
   { calls, expectPeers, signal }: Pick<Surroundings, "calls" | "expectPeers" | "signal">,
@@ -90,7 +90,7 @@ export async function meetMembers(
   await expectPeers(membersIn(await asked.catch(() => null)).map(({ id, raftAddr }) => ({ id, raftAddr })));
 }
 
-/** Has peers dialled that say, at the URLs given, that they are elsewhere than the membership has them. */
+/** Queries the peer URLs, and dials the members whose Raft address differs from the configuration. */
 async function expectThem(members: readonly KnownMember[], ownId: string, surroundings: Surroundings): Promise<void> {
   const { calls, clusterId, peerUrls, expectPeers, signal } = surroundings;
   const asked = peerUrls.map((url) => {
@@ -117,7 +117,10 @@ async function isReady(calls: NodeCalls, node: NodePlace, signal: AbortSignal): 
   return (await asked.catch(() => null))?.status === 200;
 }
 
-/** Null when there is no more to do; otherwise why not yet. */
+/**
+ * Sends the update to each node in turn. Returns null once it is accepted or permanently rejected, else the reason to
+ * retry.
+ */
 async function tryAll(
   nodes: readonly NodePlace[],
   here: Whereabouts,
@@ -139,7 +142,7 @@ async function tryAll(
       return null;
     }
     if (typeof answer === "object" && answer.status < 500) {
-      say("error", `the cluster does not take ${httpAddr} / ${raftAddr} for ${id}: ${detailOf(answer)}`);
+      say("error", `the cluster rejects ${httpAddr} / ${raftAddr} for ${id}: ${detailOf(answer)}`);
       return null;
     }
     failures.push(`${node}: ${typeof answer === "string" ? answer : detailOf(answer)}`);
@@ -151,7 +154,7 @@ function command({ id, httpAddr, raftAddr }: Whereabouts): string {
   return `balsa member update ${id} --http ${httpAddr} --raft ${raftAddr}`;
 }
 
-/** As the node has them applied; none when it ends before it knows any. */
+/** Polls the node until it lists members, as it has applied them. Returns none if `signal` aborts first. */
 async function membersKnownAt(calls: NodeCalls, node: NodePlace, signal: AbortSignal): Promise<readonly KnownMember[]> {
   while (!signal.aborted) {
     const asked = calls.ask("GET", node, "/status", undefined, { timeoutMs: askTimeoutMs, signal });

@@ -1,6 +1,6 @@
 /**
  * @module
- * One HTTP exchange with JSON in both directions.
+ * Sends one HTTP request with a JSON body, and parses the JSON response.
  */
 
 import { request as startRequest } from "node:http";
@@ -18,13 +18,13 @@ export interface ExchangeOptions {
   readonly timeoutMs: number;
   readonly signal?: AbortSignal;
   readonly token?: string | undefined;
-  /** For `https:`: what is accepted there, and shown. */
+  /** For `https:`: holds the trusted CAs and the client certificate. */
   readonly agent?: Agent;
 }
 
 const answerBytesMax = 1 << 20;
 
-/** Rejects when nobody answers within `timeoutMs`, the connection breaks, or `signal` aborts. */
+/** Rejects if no response arrives within `timeoutMs`, the connection breaks, or `signal` aborts. */
 export function exchangeJson(
   method: Method,
   url: string,
@@ -45,7 +45,7 @@ export function exchangeJson(
       let bytes = 0;
       response.on("data", (chunk: Buffer) => {
         bytes += chunk.byteLength;
-        if (bytes > answerBytesMax) response.destroy(new Error("the answer is too large"));
+        if (bytes > answerBytesMax) response.destroy(new Error("the response is too large"));
         chunks.push(chunk);
       });
       response.on("end", () => resolve({ status: response.statusCode ?? 0, body: parseObject(Buffer.concat(chunks)) }));
@@ -56,7 +56,7 @@ export function exchangeJson(
   });
 }
 
-/** The sentence of an error; its status when it has none. */
+/** Returns an error response's `detail`, or its status if it has none. */
 export function detailOf({ status, body }: JsonAnswer): string {
   return typeof body["detail"] === "string" ? body["detail"] : `status ${status}`;
 }

@@ -1,6 +1,6 @@
 /**
  * @module
- * Who this node is: read from its directory, or decided now and written there before anything else.
+ * Determines a node's identity. It is read from the data directory, or created and written there before any other data.
  */
 
 import { randomBytes } from "node:crypto";
@@ -20,8 +20,8 @@ import type { NodeCalls, NodePlace } from "./node-calls.ts";
 import { findCluster, placeIn, refusalOf } from "./other-cluster.ts";
 
 /**
- * An empty directory never begins a cluster by itself: a wiped disk would start a second one beside the
- * first. Throws a StartError that says what to do.
+ * An empty directory bootstraps a cluster only on request: otherwise a wiped disk would start a second cluster beside
+ * the first. Throws a StartError with advice.
  */
 export async function identify(
   directory: DataDirectory,
@@ -39,8 +39,8 @@ export async function identify(
 }
 
 /**
- * Who is told to begin a cluster, and is a member of one at these very addresses, has lost its directory: it joins anew.
- * Throws a StartError if there is another cluster.
+ * Turns a bootstrap into a join if an existing cluster lists this node at the same addresses: the node has lost its
+ * directory. Throws a StartError for any other existing cluster, or if `heal` is off.
  */
 async function unlessInCluster(
   begin: Beginning,
@@ -53,7 +53,7 @@ async function unlessInCluster(
   const { httpAdvertise: httpAddr, raftAdvertise: raftAddr } = addressesOf(options);
   const place = options.heal ? placeIn(found, { id: options.id, httpAddr, raftAddr }) : null;
   if (place === null) throw refusalOf(options.id, found, words);
-  const message = `${options.id} is a member of the cluster at ${found.url}, and its directory is empty: it joins anew`;
+  const message = `${options.id} is a member of the cluster at ${found.url}, and its directory is empty: it joins again`;
   options.log({ level: "warn", actor: "main", message, fields: {} });
   return place;
 }
@@ -63,7 +63,10 @@ async function clusterOf(url: string, { log, signal }: NodeOptions, calls: NodeC
   return await clusterIdAt(calls, url, say, signal);
 }
 
-/** Where a cluster may be known: peers, and the address that others are told, where nobody of this node listens yet. */
+/**
+ * Where an existing cluster might respond: the peers, and the advertised address, on which this node does not listen
+ * yet.
+ */
 function knownPlaces({ peers = [], advertiseHttp }: NodeOptions): readonly NodePlace[] {
   return advertiseHttp === undefined ? peers : [...peers, advertiseHttp];
 }
@@ -73,12 +76,12 @@ function beginningOf({ begin, data }: NodeOptions, words: Words): Beginning {
     case "bootstrap":
       return begin;
     case "join":
-      // Plain JavaScript may leave out `learner`.
+      // Plain JavaScript may omit `learner`.
       return { kind: "join", url: begin.url.replace(/\/+$/, ""), learner: begin.learner === true };
     case "continue":
       throw new StartError(
         `${data} is empty, and this node was not told how to begin: say ${words.bootstrap} to start a new cluster with ` +
-          `this node alone, or ${words.join("http://127.0.0.1:8091")} to become a member of the one that answers there`,
+          `this node alone, or ${words.join("http://127.0.0.1:8091")} to become a member of the cluster at that URL`,
       );
   }
 }

@@ -1,7 +1,7 @@
 /**
  * @module
- * How a new node becomes a member: it learns the cluster's id from the node it was pointed at, then asks to join
- * until it is told that it has.
+ * Joins a new node to a cluster: fetches the cluster id from the seed node, then sends join requests until one
+ * succeeds.
  */
 
 import { sleep } from "../../base/async/timer.ts";
@@ -11,13 +11,13 @@ import { detailOf } from "./http-exchange.ts";
 import { adviceOn, type NodeCalls, TlsCallError } from "./node-calls.ts";
 
 const retryMs = 200;
-/** The same reason is said again after this time. */
+/** An unchanged reason is logged again after this time. */
 const repeatMs = 5_000;
 const joinTimeoutMs = 60_000;
-/** The cluster answers when it has taken the node in; who looks on is told before. */
+/** The response comes only once the node is a member. Until then, progress is logged at this interval. */
 const quietMsMax = 3_000;
 const statusTimeoutMs = 5_000;
-/** Without a signal of the caller's, a start waits so long for a node to answer. */
+/** How long to wait for the seed node if the caller passes no signal. */
 const seedWaitMs = 60_000;
 
 export interface JoinRequest {
@@ -28,13 +28,13 @@ export interface JoinRequest {
   readonly role: "voter" | "learner";
 }
 
-/** Says why something is not done yet: a new reason at once, the same one every few seconds. */
+/** Logs why an operation has not finished yet. */
 type Say = (why: string) => void;
 
 /**
- * The id of the cluster that answers at `url`. Nodes are often started together, so this waits while nobody answers
- * there, or only a proxy that finds no node: until `signal` aborts, or for a minute without one. Throws a StartError
- * when the wait is over, and at once when something else than a node answers.
+ * Returns the id of the cluster at `url`. Nodes often start together, so this retries while nothing responds, or only a
+ * proxy without a backend: until `signal` aborts, or for a minute without a signal. Throws a StartError on timeout, and
+ * immediately if the server is not a Balsa node.
  */
 export async function clusterIdAt(calls: NodeCalls, url: string, log: Say, signal?: AbortSignal): Promise<string> {
   const end = signal ?? AbortSignal.timeout(seedWaitMs);
@@ -45,13 +45,13 @@ export async function clusterIdAt(calls: NodeCalls, url: string, log: Say, signa
     if ("clusterId" in answer) return answer.clusterId;
     if (end.aborted) break;
     lastWhy = answer.whyNot;
-    say(`no node answers at ${url}, which this node was told to join (${lastWhy}); trying again`);
+    say(`no node responds at ${url}, which this node was told to join (${lastWhy}); trying again`);
     await sleep(retryMs, end);
   }
-  throw new StartError(`no node answered at ${url}, which this node was told to join: ${lastWhy}`);
+  throw new StartError(`no node responded at ${url}, which this node was told to join: ${lastWhy}`);
 }
 
-/** Throws a StartError when waiting would change nothing. */
+/** Throws a StartError if a retry cannot help. */
 async function askForClusterId(
   calls: NodeCalls,
   url: string,
@@ -75,19 +75,19 @@ async function askForClusterId(
   if (body["role"] === "repairing") return { whyNot: "it waits for its own resync" };
   const detail = typeof body["detail"] === "string" ? `: ${body["detail"]}` : "";
   if (status >= 500) return { whyNot: `status ${status}${detail}` };
-  if (typeof body["code"] === "string") throw new StartError(`${url} refuses this node${detail}${adviceOn(status)}`);
-  throw new StartError(`what answers at ${url} is not a node of a Balsa cluster (status ${status}${detail})`);
+  if (typeof body["code"] === "string") throw new StartError(`${url} rejects this node${detail}${adviceOn(status)}`);
+  throw new StartError(`the server at ${url} is not a node of a Balsa cluster (status ${status}${detail})`);
 }
 
-/** A URL that cannot be asked, and an answer that is not HTTP, stay as they are. */
+/** An invalid URL or a response that is not HTTP will not change on a retry. */
 function isForGood(cause: unknown): boolean {
   const code = isError(cause) && "code" in cause ? String(cause.code) : "";
   return /^(ERR_INVALID_|HPE_)/.test(code);
 }
 
 /**
- * Asks the node at `url` to be taken in, again while the cluster is busy or out of reach, until it is done or
- * `signal` aborts. Throws a StartError when the cluster refuses for good.
+ * Sends join requests to `url` until one succeeds or `signal` aborts. Retries while the cluster is busy or unreachable.
+ * Throws a StartError on a permanent rejection.
  */
 export async function join(
   calls: NodeCalls,
@@ -99,7 +99,7 @@ export async function join(
   const say = withoutRepeats(log);
   while (!signal.aborted) {
     const slow = setInterval(
-      () => say(`${url} has not answered yet: this node is catching up, or the cluster has no leader`),
+      () => say(`${url} has not responded yet: this node is catching up, or the cluster has no leader`),
       quietMsMax,
     );
     const why = await tryToJoin(calls, url, request, signal).finally(() => clearInterval(slow));
@@ -109,6 +109,7 @@ export async function join(
   }
 }
 
+/** Logs a new reason immediately, and an unchanged one every `repeatMs`. */
 function withoutRepeats(log: Say): Say {
   let last = { why: "", atMs: 0 };
   return (why) => {
@@ -119,7 +120,7 @@ function withoutRepeats(log: Say): Say {
   };
 }
 
-/** Null when joined; otherwise why not yet. */
+/** Returns null once joined, else the reason to retry. */
 async function tryToJoin(
   calls: NodeCalls,
   url: string,
@@ -132,7 +133,7 @@ async function tryToJoin(
     if (status === 200) return null;
     const detail = detailOf(answer);
     if (status < 500 && body["code"] !== "CONFIG_CHANGE_PENDING")
-      throw new StartError(`${url} refuses this node: ${detail}${adviceOn(status)}`);
+      throw new StartError(`${url} rejects this node: ${detail}${adviceOn(status)}`);
     return detail;
   } catch (cause) {
     if (cause instanceof StartError) throw cause;

@@ -1,8 +1,8 @@
 /**
  * @module
- * How main asks nodes over HTTP, its own among them: to join, to tell addresses, to find its cluster, to heal.
+ * The main thread's HTTP requests to nodes, including its own: to join, update addresses, find the cluster and resync.
  *
- * Other nodes know this one by its certificate, or by a token that it was given.
+ * This node authenticates to others with its certificate or a configured token.
  */
 
 import { Agent } from "node:https";
@@ -13,11 +13,11 @@ import { tlsFailureOf } from "../../client/transport/tls-failure.ts";
 import type { NodeCredentials } from "../host/node-credentials.ts";
 import { exchangeJson, type JsonAnswer, type Method } from "./http-exchange.ts";
 
-/** The URL of a node as somebody wrote it, or the `host:port` at which its cluster has it. */
+/** A node's URL as a user wrote it, or its `host:port` from the configuration. */
 export type NodePlace = string;
 
 export interface NodeAnswer extends JsonAnswer {
-  /** Where it came from. */
+  /** The base URL that responded. */
   readonly url: string;
 }
 
@@ -26,18 +26,18 @@ export interface CallLimits {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** There is somebody, and TLS is what keeps the two from talking. */
+/** The server is reachable, but TLS failed. */
 export class TlsCallError extends Error {
   override readonly name = "TlsCallError";
 }
 
-/** OpenSSL's verdicts on a certificate whose authority is not among those that are accepted. */
+/** OpenSSL's error codes for a certificate from an untrusted CA. */
 const unknownAuthority = /^(UNABLE_TO_|SELF_SIGNED_|DEPTH_ZERO_|CERT_SIGNATURE_FAILURE|CERT_UNTRUSTED)/;
 
-/** What an operator can do when a node does not let this one in; empty when it is about something else. */
+/** Advice for the operator after a 401 or 403. Empty for other statuses. */
 export function adviceOn(status: number): string {
   if (status !== 401 && status !== 403) return "";
-  return ". A node is known by its certificate (--peer-tls-cert, at an https:// URL), or by an admin's token (--token-file)";
+  return ". A node authenticates with its certificate (--peer-tls-cert, at an https:// URL), or with an admin's token (--token-file)";
 }
 
 export class NodeCalls {
@@ -47,7 +47,7 @@ export class NodeCalls {
   readonly #agents: NodeAgents;
   #own: { readonly place: NodePlace; readonly token: string | undefined } | null = null;
 
-  /** `token`: for other nodes. `tokenPath`: its file, which is read again for each call. */
+  /** `token` is sent to other nodes. `tokenPath` is its file, which is read again for each call. */
   constructor(credentials: Pick<NodeCredentials, "of">, token?: string, tokenPath?: string) {
     this.#credentials = credentials;
     this.#agents = new NodeAgents((port) => credentials.of(port));
@@ -55,15 +55,15 @@ export class NodeCalls {
     this.#tokenFile = TokenFile.of(tokenPath, token);
   }
 
-  /** This node itself is asked there, with a token that is for nobody else. */
+  /** Sets this node's own endpoint, and the token that is sent only there. */
   setOwn(place: NodePlace, token?: string): void {
     this.#own = { place, token };
   }
 
   /**
-   * Rejects when nobody answers in time or `signal` aborts, and with a TlsCallError that says what is wrong. Of an address
-   * alone, the mode of this node's own HTTP port says how it is asked; with `both`, TLS comes first. A node that refuses a
-   * plain request is asked with TLS, never the other way round.
+   * Rejects on timeout or when `signal` aborts, and with a TlsCallError if TLS fails. For a bare `host:port`, the TLS
+   * mode of this node's HTTP port selects the scheme; with `both`, TLS is tried first. A rejected plaintext request is
+   * retried with TLS, but an `https:` URL is never downgraded.
    */
   async ask(method: Method, node: NodePlace, path: string, body: unknown, limits: CallLimits): Promise<NodeAnswer> {
     const isOwn = node === this.#own?.place;
@@ -71,7 +71,7 @@ export class NodeCalls {
     for (const [at, url] of urls.entries()) {
       try {
         const answer = await this.#exchange(method, url, path, body, { ...limits, isOwn });
-        // A URL may be from before its node was closed: in a unit file, or in what this node has stored.
+        // A URL in a unit file or in this node's identity may predate the other node's switch to TLS.
         if (isOwn || answer.status !== 400 || !url.startsWith("http:")) return answer;
         const secureUrl = url.replace("http:", "https:");
         return await this.#exchange(method, secureUrl, path, body, { ...limits, isOwn }).catch(() => answer);
@@ -106,13 +106,16 @@ export class NodeCalls {
   }
 }
 
-/** The port is this process' own, and the request stays on this machine: its certificate may be for other names. */
+/**
+ * Skips verification: the port belongs to this process, the request stays on this machine, and the certificate may be
+ * for other names.
+ */
 const ownAgent = new Agent({ rejectUnauthorized: false });
 
 function inWords(cause: unknown, url: string): unknown {
   if (!isError(cause) || !url.startsWith("https:")) return cause;
   if ("code" in cause && unknownAuthority.test(String(cause.code))) {
-    const words = "no authority that this node accepts has signed the certificate there: name it with --peer-tls-ca";
+    const words = "no CA that this node trusts has signed the certificate there: name it with --peer-tls-ca";
     return new TlsCallError(words, { cause });
   }
   const words = tlsFailureOf(cause, new URL(url).hostname);
@@ -124,10 +127,10 @@ function inWords(cause: unknown, url: string): unknown {
 
 const pauseMsMin = 10;
 const pauseMsMax = 200;
-/** Of the time so far: nobody hears of a ready node later than that. */
+/** The pause as a fraction of the time waited so far. It bounds how late readiness is noticed. */
 const part = 0.1;
 
-/** The pause before the next question. */
+/** The pause before the next poll. */
 export function pollPauseMs(waitedMs: number): number {
   return Math.min(Math.max(pauseMsMin, waitedMs * part), pauseMsMax);
 }
@@ -139,7 +142,7 @@ export interface KnownMember {
   readonly raftAddr: string;
 }
 
-/** None when nobody has answered, or the answer names none. */
+/** Empty if there is no response, or it lists no members. */
 export function membersIn(answer: JsonAnswer | null): readonly KnownMember[] {
   const members = answer?.body["members"];
   return Array.isArray(members) ? members.filter(isMember) : [];

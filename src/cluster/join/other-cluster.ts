@@ -1,7 +1,7 @@
 /**
  * @module
- * Sees that a node which is told to begin a cluster begins none beside an older one, also when its own directory is lost
- * and its peers are not up yet.
+ * Prevents a bootstrap node from starting a second cluster beside an existing one, even if its directory is lost and
+ * its peers are not up yet.
  */
 
 import { sleep } from "../../base/async/timer.ts";
@@ -13,9 +13,9 @@ import type { Whereabouts } from "./announce.ts";
 import { detailOf } from "./http-exchange.ts";
 import { adviceOn, type NodeCalls, type NodePlace, TlsCallError } from "./node-calls.ts";
 
-/** A peer that is down must not keep a new cluster waiting. */
+/** Short, so that a peer that is down does not delay a new cluster. */
 const askTimeoutMs = 2_000;
-/** A node that has just started does not name its members yet. */
+/** A node that has just started does not list its members yet. */
 const membersWaitMsMax = 5_000;
 const pollMs = 500;
 
@@ -25,13 +25,13 @@ export interface FoundCluster {
   readonly members: readonly Readonly<Record<string, unknown>>[];
   readonly revision: number;
   readonly hasLeader: boolean;
-  /** Whether all of the node's log is applied: only then `revision` 0 says that nothing was ever stored. */
+  /** Whether the node has applied its entire log. Only then does `revision` 0 mean that nothing was ever stored. */
   readonly isApplied: boolean;
 }
 
 /**
- * One that is known at any of the places, and is not the node's own (null: it has none). Null when nobody there has one.
- * Throws a StartError when somebody is there who does not tell this node.
+ * Returns a cluster other than `ownClusterId` that one of the endpoints belongs to, or null. Throws a StartError if an
+ * endpoint denies access and no other lists members.
  */
 export async function findCluster(
   calls: NodeCalls,
@@ -52,7 +52,7 @@ export async function findCluster(
   }
 }
 
-/** Throws a StartError when a cluster may be there that does not tell this node. */
+/** Throws a StartError if the endpoint denies access, because it may belong to a cluster. */
 async function clusterAt(calls: NodeCalls, node: NodePlace): Promise<FoundCluster | null> {
   const answer = await calls
     .ask("GET", node, "/status", undefined, { timeoutMs: askTimeoutMs })
@@ -75,12 +75,12 @@ async function clusterAt(calls: NodeCalls, node: NodePlace): Promise<FoundCluste
 }
 
 function closedTo(node: NodePlace, why: string): StartError {
-  return new StartError(`a cluster may be known at ${node}, which does not tell this node: ${why}`);
+  return new StartError(`a cluster may be known at ${node}, which rejects this node: ${why}`);
 }
 
 /**
- * How the node gets its place back, if the cluster has it as a member at these very addresses; null if not. So a mistyped
- * id takes nobody's place.
+ * Returns how to rejoin if the cluster lists this id at exactly these addresses, else null. So a mistyped id cannot
+ * replace another member.
  */
 export function placeIn(
   { url, members }: FoundCluster,
@@ -91,7 +91,7 @@ export function placeIn(
   return { kind: "join", url, learner: own["role"] === "learner" && own["joining"] !== true };
 }
 
-/** The words how to become, or to replace, a member of that cluster. */
+/** The error for a bootstrap beside an existing cluster. It explains how to join, or how to replace a member. */
 export function refusalOf(id: string, { url, clusterId, members }: FoundCluster, words: Words): StartError {
   const known = `${url} belongs to cluster ${clusterId}, and ${words.bootstrap} would begin a second one beside it: `;
   return new StartError(
@@ -114,17 +114,17 @@ export interface Founder {
 }
 
 /**
- * Looks for an older cluster at the peers, as long as the one that this node has founded has stored nothing, and too few
- * have joined it for it to take anything (src/actors/ingress/admission/founding.ts). Resolves when that is over, or `signal` aborts.
+ * Polls the peers for an older cluster while the one that this node bootstrapped is empty and has too few members to
+ * accept writes (src/actors/ingress/admission/founding.ts). Resolves when that phase ends or `signal` aborts.
  *
- * Throws a LostFounderError if this node is a member of an older one at these very addresses, a StartError if there is
- * another.
+ * Throws a LostBootstrapNodeError if an older cluster lists this node at the same addresses, and a StartError for any
+ * other older cluster.
  */
 export async function yieldToOlderCluster(founder: Founder): Promise<void> {
   const { here, clusterId, calls, own: ownPlace, peers, mayHeal, signal, say } = founder;
   let isSaid = false;
   while (!signal.aborted) {
-    // Members of the own cluster may be closed to this node as well.
+    // Members of this node's own cluster may also deny access.
     const found = await findCluster(calls, peers, clusterId).catch(() => null);
     const own = await clusterAt(calls, ownPlace).catch(() => null);
     const isKnown = own !== null && own.members.length > 0 && own.isApplied;
@@ -135,13 +135,13 @@ export async function yieldToOlderCluster(founder: Founder): Promise<void> {
       if (place !== null)
         throw new LostFounderError(`${known}, which has ${here.id} as a member`, found.clusterId, place);
       throw new StartError(
-        `${known}: this node founded one that is empty. Remove its directory, and join the older one`,
+        `${known}: this node bootstrapped one that is empty. Remove its directory, and join the older one`,
       );
     }
     if (found?.members.length === 1 && !isSaid) {
       isSaid = true;
       say(
-        `${found.url} has founded a cluster too, so neither takes requests: start only one node with --bootstrap, and the ` +
+        `${found.url} has bootstrapped a cluster too, so neither takes requests: start only one node with --bootstrap, and the ` +
           "other on an empty directory with --join",
       );
     }

@@ -1,7 +1,7 @@
 /**
  * @module
- * Ends a node whose member is another data directory by now. Its old process takes part in nothing any more, but a client
- * may still ask it, and get what is out of date.
+ * Stops a node whose member has been replaced by another data directory. The old process no longer takes part in Raft,
+ * but could still serve stale data to clients.
  */
 
 import { sleep } from "../../base/async/timer.ts";
@@ -16,16 +16,16 @@ export interface Place {
   readonly clusterId: string;
   readonly incarnation: string;
   readonly calls: NodeCalls;
-  /** Where this node is asked itself. */
+  /** This node's own HTTP endpoint. */
   readonly own: NodePlace;
-  /** URLs that nodes may be found at, beside those that this one knows. */
+  /** URLs of other nodes, in addition to the known members. */
   readonly peers: readonly string[];
-  /** A node that is not ready for so long asks. */
+  /** A node that is not ready for this long checks whether it was replaced. */
   readonly silenceMs: number;
   readonly signal: AbortSignal;
 }
 
-/** Rejects with a StartError once a leader of the cluster says so. Resolves when `signal` aborts. */
+/** Rejects with a StartError once a leader confirms that this node was replaced. Resolves when `signal` aborts. */
 export async function endWhenReplaced(place: Place): Promise<void> {
   const { own, silenceMs, signal, id, clusterId } = place;
   let isUnready = false;
@@ -47,7 +47,10 @@ export async function endWhenReplaced(place: Place): Promise<void> {
   }
 }
 
-/** A member changes nothing of itself for another directory, and nothing is to be changed here. */
+/**
+ * Probes with an update that repeats the member's current addresses. It changes nothing, and is rejected if the
+ * incarnation differs.
+ */
 async function isReplacedAt(node: NodePlace, place: Place): Promise<boolean> {
   const { calls, id, incarnation, signal } = place;
   const listed = membersIn(await ask(place, node, "cluster/members")).find((member) => member.id === id);

@@ -1,20 +1,20 @@
 /**
  * @module
- * What `balsa cluster` writes to stderr: its own lines and those of its nodes, for people or as JSON.
+ * The stderr output of `balsa cluster`: its own lines and those of its nodes, as text or JSON.
  */
 
 export type LauncherLevel = "info" | "warn" | "error";
 
 export interface LauncherLog {
-  /** A line of the launcher itself; `node`: which node it is about. */
+  /** Logs a line of the launcher itself, optionally about one node. */
   say(level: LauncherLevel, message: string, node?: string): void;
-  /** A line that this node wrote to its stderr. */
+  /** Forwards a line from a node's stderr. */
   pass(node: string, line: string): void;
 }
 
 type Write = (text: string) => void;
 
-/** Each line with the name of its node in front, whatever the node writes. */
+/** Prefixes each line with its node's name. */
 export class PrefixedLog implements LauncherLog {
   readonly #write: Write;
   readonly #colours: boolean;
@@ -44,12 +44,12 @@ export class JsonLog implements LauncherLog {
     this.#write = write;
   }
 
-  /** Lines about no single node name the node `cluster`: programs that read the log may rely on the field. */
+  /** A line about no single node has `node: "cluster"`, so that log readers can rely on the field. */
   say(level: LauncherLevel, message: string, node = "cluster"): void {
     this.#put(level, node, "launcher", message);
   }
 
-  /** A node's own JSON is written as it is. Before its log begins, and when Node.js itself complains, it writes text. */
+  /** Passes a node's JSON through, and wraps plain text, which comes from early startup or from Node.js itself. */
   pass(node: string, line: string): void {
     if (line.trim() === "") return;
     if (isLogLine(line)) this.#write(`${line}\n`);

@@ -1,6 +1,6 @@
 /**
  * @module
- * The launcher: several nodes as processes on this machine, one terminal for all of them.
+ * The launcher: runs several nodes as local processes, with their output in one terminal.
  */
 
 import { readdirSync } from "node:fs";
@@ -17,19 +17,19 @@ export interface LaunchOptions {
   readonly nodes: number;
   readonly httpPort: number;
   readonly raftPort: number;
-  /** Each node's directory lies in it, under the node's name. */
+  /** The parent directory of the nodes' data directories, which are named after the nodes. */
   readonly data: string;
   readonly leaseReads: boolean;
   readonly logLevel: string;
-  /** Of the nodes' own lines. */
+  /** The format of the nodes' log lines. */
   readonly logFormat: string;
   /** Where the lines of the nodes and of the launcher go. */
   readonly log: LauncherLog;
-  /** A config file for each node; what the launcher says itself comes before it. */
+  /** A config file for every node. The launcher's own flags take precedence. */
   readonly config: string | undefined;
-  /** How the nodes take requests. */
+  /** The scheme of the nodes' HTTP ports. */
   readonly scheme: "http" | "https";
-  /** The command that asks them, for people to paste. */
+  /** The curl command for the example that is printed. */
   readonly curl: string;
 }
 
@@ -39,13 +39,13 @@ interface Plan {
   readonly httpPort: number;
   readonly raftPort: number;
   readonly directory: string;
-  /** Its directory holds something: it has begun before. */
+  /** Whether its directory is non-empty: the node has run before. */
   readonly used: boolean;
 }
 
-/** All that is started must be ready within this time. */
+/** All nodes must be ready within this time. */
 const readyMsMax = 60_000;
-/** A node that is asked to end is gone within 10 s by its own promise. */
+/** A node guarantees to exit within 10 s of a stop request. */
 const stopMsMax = 10_000;
 
 /** Resolves with the exit code: 0 after a signal, 1 when no node is left. Throws a StartError when it cannot start. */
@@ -83,15 +83,15 @@ function plan(options: LaunchOptions): readonly Plan[] {
   });
 }
 
-/** Nodes that have begun in this directory and are not asked for now. */
+/** The nodes that have data in this directory but are not being started. */
 function leftOut({ data, nodes }: LaunchOptions): readonly string[] {
   const ids = readdirIfThere(data).filter((name) => /^n[1-9]\d*$/.test(name) && Number(name.slice(1)) > nodes);
   return ids.filter((id) => isUsed(join(data, id))).sort((a, b) => Number(a.slice(1)) - Number(b.slice(1)));
 }
 
 /**
- * A node that is not started stays a member and counts in every quorum. Throws a StartError when those that would be
- * started could never elect a leader; says what it means when they can.
+ * A node that is not started is still a member, and counts in every quorum. Throws a StartError if the started nodes
+ * could never elect a leader; otherwise logs a warning.
  */
 function requireMajority(plans: readonly Plan[], absent: readonly string[], log: LauncherLog): void {
   if (absent.length === 0) return;
@@ -100,14 +100,14 @@ function requireMajority(plans: readonly Plan[], absent: readonly string[], log:
   const names = absent.join(", ");
   if (used * 2 <= total) {
     throw new StartError(
-      `${total} nodes have begun in this directory, and ${used} of them are no majority: they could not elect a leader. ` +
+      `${total} nodes have data in this directory, and ${used} of them are not a majority: they could not elect a leader. ` +
         `Start all with --nodes ${highest(absent)}; remove ${names} as members while all run, if you want fewer`,
     );
   }
   const [has, is, each] = absent.length === 1 ? ["has", "is", "it"] : ["have", "are", "each"];
   log.say(
     "warn",
-    `${names} ${has} begun in this directory and ${is} not started: unless removed, ${each} counts as a member that is ` +
+    `${names} ${has} data in this directory and ${is} not started: unless removed, ${each} counts as a member that is ` +
       `down. --nodes ${highest(absent)} starts all`,
   );
 }
@@ -160,14 +160,14 @@ async function requireFreePort(port: number, flag: string): Promise<void> {
 }
 
 /**
- * Nodes that have begun before need each other for a quorum, so they start together; new ones join through one of
- * them. When all are new, the first begins the cluster.
+ * Nodes with data need each other for a quorum, so they start together, and new nodes join through one of them. If all
+ * are new, the first bootstraps the cluster.
  */
 async function startAll(plans: readonly Plan[], fleet: Fleet): Promise<undefined> {
   const used = plans.filter((node) => node.used);
   const founders = used.length > 0 ? used : plans.slice(0, 1);
   const door = founders[0];
-  // Those that have begun may all be at other ports than they were: each is told where the others are.
+  // The ports may have changed since the last run, so each node gets the others' current addresses.
   const peersOf = (node: Plan): readonly string[] =>
     used.filter((other) => other !== node).flatMap((other) => ["--peer", other.url]);
   await fleet.start(founders, (node) => [...(node === door ? ["--bootstrap"] : joining(door)), ...peersOf(node)]);
@@ -189,7 +189,7 @@ function announce(plans: readonly Plan[], curl: string): void {
   process.stdout.write(`try it: ${curl} -X PUT --data-binary hello ${first}/key/a && ${curl} ${last}/key/a\n`);
 }
 
-/** The running nodes and their lines on stderr. */
+/** The running node processes. */
 class Fleet {
   readonly #nodes: NodeProcess[] = [];
   readonly #common: readonly string[];
@@ -209,7 +209,7 @@ class Fleet {
     ];
   }
 
-  /** Resolves when all of them are ready. Throws a StartError with the reason of the first that cannot be. */
+  /** Resolves when all of them are ready. Throws a StartError for the first that fails. */
   async start(plans: readonly Plan[], begin: (node: Plan) => readonly string[]): Promise<void> {
     const nodes = plans.map((node) => this.#spawn(node, begin(node)));
     const waiting = new Set(nodes.map(({ id }) => id));
@@ -219,7 +219,7 @@ class Fleet {
       timer = setTimeout(() => reject(new StartError(`not ready after ${readyMsMax / 1000} s`)), readyMsMax);
     });
     try {
-      const text = (): string => `waiting until ${[...waiting].join(", ")} can answer`;
+      const text = (): string => `waiting until ${[...waiting].join(", ")} can serve requests`;
       await withProgress(text, () => Promise.race([Promise.all(ready), late]));
     } catch (cause) {
       throw new StartError(messageOf(cause), { cause });
@@ -228,17 +228,17 @@ class Fleet {
     }
   }
 
-  /** Resolves when the last has ended. */
+  /** Resolves when all have exited. */
   async allEnded(): Promise<void> {
     await Promise.all(this.#nodes.map((node) => node.ended));
   }
 
-  /** Each node understands it as if it had come to it. */
+  /** Forwards a signal to every node. */
   signal(signal: NodeJS.Signals): void {
     for (const node of this.#nodes) node.signal(signal);
   }
 
-  /** All at once: one after the other would elect a leader for each that goes. */
+  /** Stops all nodes at once: stopping them one by one would cause repeated elections. */
   async stop(): Promise<void> {
     this.#stopping = true;
     await Promise.all(this.#nodes.map((node) => node.stop(stopMsMax)));
@@ -260,12 +260,12 @@ class Fleet {
     let isReady = false;
     child.ready.then(
       () => (isReady = true),
-      () => undefined, // Whoever waits for all of them says why.
+      () => undefined, // `start` reports the error.
     );
     void child.ended.then((end) => {
       if (this.#stopping) return;
       const how = isReady ? "ended unexpectedly" : "not started";
-      this.#log.say("error", `${how}: it ${describeEnd(end)}${isReady ? "; the others go on" : ""}`, node.id);
+      this.#log.say("error", `${how}: it ${describeEnd(end)}${isReady ? "; the others keep running" : ""}`, node.id);
     });
     this.#nodes.push(child);
     return child;
@@ -273,8 +273,8 @@ class Fleet {
 }
 
 /**
- * Resolves at the first request to end. At a second one the process ends at once, and its nodes with it. SIGUSR2 is
- * handed on: it changes what the nodes log.
+ * Resolves at the first stop signal. A second one kills the nodes and exits immediately. SIGUSR2, which changes the log
+ * level, is forwarded to the nodes.
  */
 function onSignal(fleet: Fleet, log: LauncherLog): Promise<NodeJS.Signals> {
   process.on("SIGUSR2", () => fleet.signal("SIGUSR2"));
@@ -286,7 +286,7 @@ function onSignal(fleet: Fleet, log: LauncherLog): Promise<NodeJS.Signals> {
       },
       stopAtOnce: (signal) => {
         log.say("error", `second ${signal}: ending at once`);
-        fleet.signal("SIGKILL"); // One that hangs would not notice the end of its parent.
+        fleet.signal("SIGKILL"); // A hung node would not notice that its parent has exited.
         process.exit(1);
       },
     });

@@ -1,6 +1,6 @@
 /**
  * @module
- * One `balsa serve` as a child process: started, waited for, signalled by its pid, and its end told.
+ * Runs one `balsa serve` as a child process: starts it, waits until it is ready, signals it, and reports its exit.
  */
 
 import { type ChildProcess, spawn } from "node:child_process";
@@ -9,12 +9,12 @@ import { binaryPath } from "../package-files.ts";
 
 export interface NodeProcessOptions {
   readonly id: string;
-  /** The compiled command line to start; default: this build's. */
+  /** The path of the compiled CLI. Default: this build's. */
   readonly binary?: string;
   /** Arguments after `serve`. */
   readonly args: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
-  /** A command that runs the command that follows it, as `ip netns exec n1`, in its own place. */
+  /** A command prefix that execs the rest of its arguments, such as `ip netns exec n1`. */
   readonly within?: readonly string[];
   /** Each line that the node writes to stderr. */
   readonly onLog: (line: string) => void;
@@ -22,7 +22,7 @@ export interface NodeProcessOptions {
 
 export interface Ready {
   readonly id: string;
-  /** URL. */
+  /** The node's URL. */
   readonly http: string;
   readonly raft: string;
 }
@@ -36,13 +36,13 @@ export interface ProcessEnd {
 const readyLine = /^ready id=(\S+) http=(\S+) raft=(\S+)$/;
 
 /**
- * Starts a node in a process group of its own, so that a terminal's Ctrl-C reaches only its parent, which ends
- * it in order. A parent that is killed takes its nodes with it: they see the IPC channel close.
+ * Starts a node in its own process group, so that Ctrl-C reaches only the parent, which then stops it cleanly. If the
+ * parent is killed, the node sees the IPC channel close and exits too.
  */
 export class NodeProcess {
   readonly id: string;
   readonly pid: number;
-  /** Resolves with what the `ready` line says; rejects when the process ends before. */
+  /** Resolves with the fields of the `ready` line; rejects if the process exits first. */
   readonly ready: Promise<Ready>;
   readonly ended: Promise<ProcessEnd>;
   readonly #child: ChildProcess;
@@ -92,17 +92,17 @@ export class NodeProcess {
     return this.#end === undefined;
   }
 
-  /** The last line of its stderr: why it ended, when it says so. */
+  /** The last line of its stderr, which usually explains an exit. */
   get lastLog(): string {
     return this.#lastLog;
   }
 
-  /** Only ever to this pid, and only while it is this process's child. */
+  /** Signals this pid only, and only while the child is running. */
   signal(signal: NodeJS.Signals): void {
     if (this.#end === undefined && this.#child.exitCode === null) this.#child.kill(signal);
   }
 
-  /** Resolves when the process is gone: SIGTERM, and SIGKILL after `graceMs`. */
+  /** Sends SIGTERM, then SIGKILL after `graceMs`. Resolves when the process has exited. */
   async stop(graceMs: number): Promise<ProcessEnd> {
     this.signal("SIGTERM");
     const kill = setTimeout(() => this.signal("SIGKILL"), graceMs);
@@ -111,7 +111,7 @@ export class NodeProcess {
     return end;
   }
 
-  /** Fault switch; the node listens only when it was started with `BALSA_FAULTS=ipc`. */
+  /** Injects a stall. The node obeys only if it was started with `BALSA_FAULTS=ipc`. */
   stall(actor: "ingress" | "raft" | "log" | "store", milliseconds: number): void {
     this.#child.send({ fault: "stall", actor, milliseconds });
   }
@@ -135,9 +135,9 @@ export function describeEnd({ code, signal }: ProcessEnd): string {
 }
 
 /**
- * Calls `onLine` for each line without its end, and for what follows the last end.
+ * Calls `onLine` for each line, without its terminator, including an unterminated last line.
  *
- * `node:readline` also ends lines at U+2028 and U+2029, which JSON may hold as they are.
+ * `node:readline` would also split at U+2028 and U+2029, which JSON may contain unescaped.
  */
 export function onOutputLine(output: Readable, onLine: (line: string) => void): void {
   let pieces: string[] = [];

@@ -1,6 +1,6 @@
 /**
  * @module
- * A line at the bottom of a terminal that says what takes so long. There is none elsewhere, and none for short work.
+ * A progress line at the bottom of the terminal. It appears only on a TTY, and only for slow work.
  */
 
 import { stripVTControlCharacters } from "node:util";
@@ -18,8 +18,8 @@ export interface Screen {
 }
 
 /**
- * Waits for `work`, and shows `text` with the time that has passed, unless it is empty. What the process writes
- * meanwhile stands above that line. An unfinished line, such as a question, is left alone.
+ * Waits for `work`, and shows `text` with the elapsed time, unless it is empty. Other output appears above that line.
+ * An unfinished line, such as a prompt, is left alone.
  */
 export async function withProgress<T>(
   text: () => string,
@@ -41,9 +41,9 @@ class ProgressLine {
   readonly #timer: NodeJS.Timeout;
   readonly #draw: (chunk: string) => void;
   readonly #restore: readonly (() => void)[];
-  /** What stands there; empty when there is nothing. */
+  /** The text on screen; empty if there is none. */
   #drawn = "";
-  /** Whether the cursor stands at the beginning of a line. */
+  /** Whether the cursor is at the start of a line. */
   #free = true;
 
   constructor(text: () => string, { stdout, stderr }: Screen) {
@@ -66,7 +66,7 @@ class ProgressLine {
     const what = withoutSecrets(stripVTControlCharacters(this.#text()));
     if (!this.#free || what === "" || passedMs < shownAfterMs) return;
     const passed = ` (${Math.floor(passedMs / 1_000)} s)`;
-    // Some terminals do not know how wide they are. A full line would wrap.
+    // Some terminals report no width. A full line would wrap.
     const room = (known > 0 ? known : 80) - 1 - passed.length;
     const cut = `${what.length <= room ? what : `${what.slice(0, room - 1)}…`}${passed}`;
     if (cut !== this.#drawn) this.#draw(`${clearLine}${cut}`);
@@ -78,7 +78,7 @@ class ProgressLine {
     this.#drawn = "";
   }
 
-  /** Gives what undoes it. */
+  /** Makes the stream clear the progress line before each write. Returns a function that undoes this. */
   #writeAbove(stream: Stream): () => void {
     const { write } = stream;
     const above = (...args: Parameters<typeof write>): boolean => {

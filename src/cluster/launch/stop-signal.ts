@@ -1,13 +1,12 @@
 /**
  * @module
- * Ctrl-C, SIGTERM, and SIGHUP when a terminal is closed: the first asks for an orderly end, a later one for an end at
- * once.
+ * Handles SIGINT, SIGTERM and SIGHUP: the first requests a graceful stop, a later one an immediate exit.
  *
- * One Ctrl-C often arrives twice: a terminal sends it to the whole process group, and npm, `sh` or a service manager
- * hand it on to the same process. So signals shortly after the first count as the same request.
+ * One Ctrl-C often arrives twice: the terminal sends it to the whole process group, and npm, `sh` or a service manager
+ * forwards it to the same process. So signals shortly after the first count as the same request.
  */
 
-/** From the first signal on. */
+/** Signals within this time after the first count as the same request. */
 export const sameRequestMs = 1_000;
 
 export interface StopHandlers {
@@ -20,8 +19,8 @@ export interface StopHandlers {
 let hungUp = false;
 
 /**
- * To be called last. Node.js aborts when it exits after its terminal was closed; SIGHUP, no longer caught, ends the process
- * as it would have done at first.
+ * Call this last. Node.js aborts if it exits after its terminal was closed, so this raises SIGHUP again without a
+ * handler, which ends the process.
  */
 export function endIfHungUp(): void {
   if (!hungUp || ![process.stdin, process.stdout, process.stderr].some(({ isTTY }) => isTTY)) return;

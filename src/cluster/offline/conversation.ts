@@ -1,6 +1,6 @@
 /**
  * @module
- * An edge to an actor on the calling thread, asked as a function is called.
+ * Request and response calls over a channel to an actor that runs on the calling thread.
  */
 
 import type { Edge } from "../../actors/runtime/channel.ts";
@@ -10,7 +10,7 @@ interface Waiting<Received> {
   reject(cause: unknown): void;
 }
 
-/** `Received` is what the actor says, `Sent` what it is told. */
+/** `Received` is the type of the actor's messages, and `Sent` the type of the messages to it. */
 export class Conversation<Received extends { readonly kind: string }, Sent> {
   readonly #edge: Edge<Received, Sent>;
   readonly #waiting = new Set<Waiting<Received>>();
@@ -23,7 +23,7 @@ export class Conversation<Received extends { readonly kind: string }, Sent> {
     });
   }
 
-  /** The next message of this kind; rejects once the actor has failed. */
+  /** Resolves with the next message of this kind. Rejects once the actor has failed. */
   next<Kind extends Received["kind"]>(kind: Kind): Promise<Extract<Received, { readonly kind: Kind }>> {
     return new Promise((resolve, reject) => {
       if (this.#failure !== null) return reject(this.#failure.cause);
@@ -39,7 +39,7 @@ export class Conversation<Received extends { readonly kind: string }, Sent> {
     });
   }
 
-  /** Sends, and gives the next message of this kind. */
+  /** Sends the messages, and resolves with the next message of this kind. */
   ask<Kind extends Received["kind"]>(
     kind: Kind,
     messages: readonly Sent[],
@@ -49,7 +49,7 @@ export class Conversation<Received extends { readonly kind: string }, Sent> {
     return answer;
   }
 
-  /** The actor says nothing any more. */
+  /** Rejects all pending and future calls, because the actor has failed. */
   fail(cause: unknown): void {
     this.#failure ??= { cause };
     for (const one of this.#waiting) one.reject(cause);

@@ -1,6 +1,6 @@
 /**
  * @module
- * What a data directory holds, and what is wrong with it, without changing a byte of it: everything is opened on a copy.
+ * Reports the contents and the damage of a data directory. It opens a copy, so the original is unchanged.
  */
 
 import { existsSync } from "node:fs";
@@ -32,18 +32,18 @@ export type Part = "identity" | "log" | "state" | "snapshots";
 
 export interface Finding {
   readonly part: Part;
-  /** What it holds, or what is wrong with it. */
+  /** Describes the part's contents or its damage. */
   readonly text: string;
   readonly isDamaged: boolean;
 }
 
 export interface Examination {
   readonly findings: readonly Finding[];
-  /** What to do next, in words. */
+  /** What the operator should do next. */
   readonly advice: string;
 }
 
-/** Throws a StartError when there is nothing to examine, or a node runs on it. */
+/** Throws a StartError if the directory is missing or empty, or a node runs on it. */
 export async function examine(data: string): Promise<Examination> {
   const original = resolve(data);
   return await whileAtRest(original, () => copyAndExamine(original));
@@ -60,8 +60,8 @@ async function copyAndExamine(original: string): Promise<Examination> {
 }
 
 /**
- * Copies the node's files to the first place that is writable and has space. A service user often cannot write to the
- * parent directory, and in a container only the data directory may be writable.
+ * Copies the node's files to the first location that is writable and has space. A service user often cannot write to
+ * the parent directory, and in a container only the data directory may be writable.
  */
 async function makeCopy(original: string): Promise<string> {
   const parts = [...nodeParts, "recovery"].filter((name) => existsSync(join(original, name)));
@@ -135,7 +135,7 @@ async function examineLog(
 
 type Add = (part: Part, text: string, isDamaged?: boolean) => void;
 
-/** Gives the other members that the state names. */
+/** Returns the ids of the other members in the state's configuration. */
 async function examineState(
   directory: DataDirectory,
   owner: DirectoryIdentity,
@@ -158,7 +158,7 @@ async function examineState(
     if (opened.warnings.length === 0) add("state", `entries up to ${appliedIndex} are applied, revision ${revision}`);
     await generations.close(opened);
     if (log !== null && appliedIndex > log.lastIndex)
-      add("log", `it ends at entry ${log.lastIndex}, and ${appliedIndex} is applied: it is of another time`, true);
+      add("log", `it ends at entry ${log.lastIndex}, and ${appliedIndex} is applied: log and state are from different times`, true);
     return members.filter((id) => id !== directory.identity?.nodeId);
   } catch (cause) {
     add("state", messageOf(cause), true);
@@ -171,9 +171,9 @@ async function examineState(
 
 function adviceFor(nodeId: string, isLogLost: boolean, isDamaged: boolean, others: readonly string[]): string {
   if (!isDamaged) return "nothing is wrong: start the node as it is";
-  if (!isLogLost) return "start the node: it rebuilds its state from what is sound";
+  if (!isLogLost) return "start the node: it rebuilds its state from the intact files";
   if (others.length === 0) return "no other member is known: restore a backup with balsa snapshot restore";
-  return `start the node while ${others.join(", ")} run: they refill it. Or: ${replaceWords(nodeId)}`;
+  return `start the node while ${others.join(", ")} run: they resync it. Or: ${replaceWords(nodeId)}`;
 }
 
 function replaceWords(nodeId: string): string {

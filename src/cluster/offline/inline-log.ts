@@ -1,6 +1,6 @@
 /**
  * @module
- * The log actor on the calling thread, for commands that make or examine a directory while no node runs on it.
+ * Runs the log actor on the calling thread, for commands that create or examine the directory of a stopped node.
  */
 
 import { MessageChannel } from "node:worker_threads";
@@ -13,11 +13,11 @@ import { Board, createBoardMemory } from "../../actors/runtime/shared-counters.t
 import type { SnapshotMetadata } from "../../raft/types.ts";
 import { Conversation } from "./conversation.ts";
 
-export interface LogHere extends Pick<Conversation<LogToRaft, RaftToLog>, "ask"> {
+export interface LogHere extends Pick<Conversation<LogToRaft, RaftToLog>, "request"> {
   readonly opened: LogOpened;
 }
 
-/** Opens the log, lets `work` use it, and closes it. Throws what opening it throws. */
+/** Opens the log, runs `work`, and closes the log. Propagates errors from opening it. */
 export async function withLogHere<Result>(config: LogConfig, work: (log: LogHere) => Promise<Result>): Promise<Result> {
   const board = new Board(createBoardMemory());
   const channel = new MessageChannel();
@@ -46,7 +46,10 @@ export async function withLogHere<Result>(config: LogConfig, work: (log: LogHere
 
 async function done(): Promise<void> {}
 
-/** Makes a log that starts after the snapshot, in its term. Durable when it resolves; throws a StorageError. */
+/**
+ * Creates a log that starts after the snapshot, in the snapshot's term. Durable when it resolves. Throws a
+ * StorageError.
+ */
 export async function beginLogAfter(snapshot: SnapshotMetadata, config: LogConfig): Promise<void> {
   await withLogHere(config, async (log) => {
     const hardState = { currentTerm: snapshot.lastIncludedTerm, votedFor: null };

@@ -1,7 +1,6 @@
 /**
  * @module
- * The store actor on the calling thread, for a command that needs the state with all that is in the log, while no node
- * runs on it.
+ * Runs the store actor on the calling thread, for commands that apply the entire log of a stopped node.
  */
 
 import { MessageChannel } from "node:worker_threads";
@@ -18,13 +17,13 @@ import { Keepers } from "../host/level-handles.ts";
 import { threadEntry } from "../package-files.ts";
 import { Conversation } from "./conversation.ts";
 
-export interface StoreHere extends Pick<Conversation<StoreToRaft, RaftToStore>, "ask"> {
+export interface StoreHere extends Pick<Conversation<StoreToRaft, RaftToStore>, "request"> {
   readonly opened: StoreOpened;
-  /** Lends the whole state as it is now. */
+  /** Runs `work` with a read view of the current state. */
   withMoment<Result>(work: (moment: StateMoment) => Promise<Result>): Promise<Result>;
 }
 
-/** Opens the state, lets `work` use it, and closes it. Throws what opening it throws. */
+/** Opens the state, runs `work`, and closes the state. Propagates errors from opening it. */
 export async function withStoreHere<Result>(
   config: Omit<StoreConfig, "jobEntry">,
   work: (store: StoreHere) => Promise<Result>,

@@ -1,6 +1,6 @@
 /**
  * @module
- * Whether the cluster that is taken for lost has other voters that still run.
+ * Checks whether other voters of a supposedly lost cluster are still running.
  */
 
 import { Agent } from "node:https";
@@ -9,16 +9,16 @@ import type { Configuration } from "../../raft/types.ts";
 import { exchangeJson } from "../join/http-exchange.ts";
 
 const askTimeoutMs = 2_000;
-/** Nothing is told there, and who answers is asked only which cluster it is of. */
+/** Skips certificate verification: the request carries no secret, and only reads the cluster id. */
 const anyNode = new Agent({ rejectUnauthorized: false });
 
 export interface OtherVoter {
   readonly id: string;
-  /** `host:port` at which the cluster has it. */
+  /** Its `host:port` in the configuration. */
   readonly httpAddr: string;
 }
 
-/** All that vote in any of the configurations, which are in order of time. */
+/** Returns the other voters in any of the configurations, which are ordered oldest first. */
 export function otherVoters(nodeId: string, configurations: readonly Configuration[]): readonly OtherVoter[] {
   const found = new Map<string, OtherVoter>();
   for (const { voters, votersOutgoing, members } of configurations) {
@@ -28,13 +28,13 @@ export function otherVoters(nodeId: string, configurations: readonly Configurati
   return [...found.values()];
 }
 
-/** Throws a StartError that names those that answer. All are asked at once. */
+/** Probes all voters concurrently. Throws a StartError that names those that respond. */
 export async function refuseIfAnyRuns(
   { nodeId, clusterId }: { readonly nodeId: string; readonly clusterId: string },
   voters: readonly OtherVoter[],
 ): Promise<void> {
   const asked = voters.map(async ({ id, httpAddr }) => {
-    return (await mayRun(httpAddr, clusterId)) ? [`${id} answers at ${httpAddr}`] : [];
+    return (await mayRun(httpAddr, clusterId)) ? [`${id} responds at ${httpAddr}`] : [];
   });
   const answers = await Promise.allSettled(asked);
   const running = answers.flatMap((answer) => (answer.status === "fulfilled" ? answer.value : []));
@@ -45,7 +45,7 @@ export async function refuseIfAnyRuns(
   );
 }
 
-/** Also when a node answers there that tells only those who it knows of which cluster it is. */
+/** Also true if a node responds there but does not reveal its cluster id without authentication. */
 async function mayRun(httpAddr: string, clusterId: string): Promise<boolean> {
   const plain = await exchangeJson("GET", `http://${httpAddr}/status`, undefined, { timeoutMs: askTimeoutMs });
   const takesTls = plain.status === 400;

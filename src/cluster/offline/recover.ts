@@ -1,9 +1,9 @@
 /**
  * @module
- * `balsa recover`: a new cluster in the directory of a node whose old cluster has lost its majority for good.
+ * `balsa recover`: creates a new cluster in the directory of a node whose cluster has permanently lost its majority.
  *
- * It is a restore from a backup that is made here, of all that the node has. So nothing that was learned from the old
- * cluster holds in the new one, whose revisions may otherwise repeat those of writes that are lost.
+ * It backs up all of the node's data and restores that backup. So revisions, leases and fences of the old cluster are
+ * invalid in the new one, which could otherwise reuse the revisions of lost writes.
  */
 
 import { randomBytes } from "node:crypto";
@@ -34,22 +34,22 @@ import { otherVoters, refuseIfAnyRuns } from "./other-voters.ts";
 import { type Restored, saveRevocations } from "./restore.ts";
 import { backupIn, forgetReplaced, switchOver } from "./switch-over.ts";
 
-/** What there is to decide on. */
+/** The surviving node's data, for the operator's decision. */
 export interface Survivor extends WholeBackup {
   readonly nodeId: string;
-  /** The other voters of its cluster: what only they had is lost. */
+  /** The cluster's other voters. Writes that only they had are lost. */
   readonly others: readonly string[];
-  /** Why only what was applied is saved; null: the log is sound, and all that is in it is saved. */
+  /** Why only the applied state is saved. Null if the log is intact and all its entries are saved. */
   readonly logLoss: string | null;
 }
 
 export interface RecoverOptions {
   readonly data: string;
-  /** Refused if the directory is another node's. */
+  /** If set, the directory must belong to this node. */
   readonly nodeId: string | undefined;
-  /** Nothing has changed yet. False: it stays so. */
+  /** Called before anything changes. Returning false cancels the recovery. */
   readonly mayGoOn: (survivor: Survivor) => Promise<boolean>;
-  /** Told of each block while the backup is verified. */
+  /** Called for each block while the backup is verified. */
   readonly onRead: (file: BackupFile) => void;
 }
 
@@ -58,8 +58,9 @@ export interface Recovered extends Restored {
 }
 
 /**
- * Null if `mayGoOn` said no. Throws a StartError if the directory is in use, or another voter runs. Before `mayGoOn`, a
- * failure or a crash leaves the directory as it was. Afterwards no node starts on it until this has been called again.
+ * Returns null if `shouldProceed` declines. Throws a StartError if the directory is in use or another voter is running.
+ * A failure or crash before the confirmation leaves the directory unchanged. After one that happens later, no node
+ * starts on it until `recover` is called again.
  */
 export async function recover(options: RecoverOptions): Promise<Recovered | null> {
   return await whileAtRest(options.data, (root) => recoverAtRest(root, options));
@@ -80,7 +81,7 @@ async function recoverAtRest(root: string, options: RecoverOptions): Promise<Rec
   }
 }
 
-/** Makes the backup, and once that may be used, the new identity; null if it may not. */
+/** Writes the backup and, after confirmation, the new identity. Returns null if the confirmation is declined. */
 async function decide(root: string, { nodeId, mayGoOn }: RecoverOptions): Promise<DirectoryIdentity | null> {
   const old = await readIdentity(root);
   if (old === null) throw new StartError(`${root} holds no node: identity.json is missing`);
@@ -89,7 +90,7 @@ async function decide(root: string, { nodeId, mayGoOn }: RecoverOptions): Promis
   const config = { identity: old, dataDirectory, directory: logDirectory, watermarkFile };
   const decideWith = async (log: LogHere | null, logLoss: string | null): Promise<DirectoryIdentity | null> => {
     const survivor = { ...(await saveAll(directory, old, log)), logLoss };
-    requireClockAbove(survivor, Date.now()); // Now, while the old directory is still usable.
+    requireClockAbove(survivor, Date.now()); // Checked now, while the old directory is still usable.
     if (!(await mayGoOn(survivor))) return null;
     await forgetReplaced(root);
     const clusterId = randomBytes(16).toString("hex");
@@ -98,7 +99,7 @@ async function decide(root: string, { nodeId, mayGoOn }: RecoverOptions): Promis
     return identity;
   };
   try {
-    // The log stays open, and so locked, until no node starts here any more.
+    // The log stays open, and thus locked, until the new identity prevents nodes from starting here.
     return await withLogHere(config, (log) => decideWith(log, null));
   } catch (cause) {
     if (!(cause instanceof LostDataError)) throw cause;
@@ -106,7 +107,7 @@ async function decide(root: string, { nodeId, mayGoOn }: RecoverOptions): Promis
   }
 }
 
-/** On a copy of the state: entries that were never committed must not get into one that its old cluster may still go on with. */
+/** Works on a copy of the state: uncommitted entries must not reach a state that the old cluster may still use. */
 async function saveAll(
   directory: DataDirectory,
   old: DirectoryIdentity,

@@ -1,6 +1,7 @@
 /**
  * @module
- * A new cluster from a backup: the directory of its first node, which starts on it as on any directory of its own.
+ * Restores a backup as the data directory of a new cluster's first node. The node starts on it like on any other
+ * directory.
  */
 
 import { randomBytes } from "node:crypto";
@@ -29,29 +30,29 @@ import { beginLogAfter } from "./inline-log.ts";
 
 export interface RestoreOptions {
   readonly backup: BackupInput;
-  /** The new node's directory: empty, or made here. */
+  /** The new node's directory. It must be empty, and is created if missing. */
   readonly data: string;
   readonly nodeId: string;
-  /** Whether the new cluster has the tokens of the old one, if they are in the backup. */
+  /** Whether to restore the tokens in the backup. */
   readonly withTokens: boolean;
-  /** Told of each block while the file is verified. */
+  /** Called for each block during verification. */
   readonly onRead: (file: BackupFile) => void;
-  /** The file is whole, and the directory is being written. */
+  /** Called after verification, before the directory is written. */
   readonly onVerified: () => void;
 }
 
 export interface Restored extends WholeBackup {
   readonly newClusterId: string;
-  /** Of the new cluster: all before it is compacted. */
+  /** The new cluster's first revision. All earlier revisions are compacted. */
   readonly newRevision: number;
   /** The number of tokens in the backup, whether or not they were restored. */
   readonly tokens: number;
 }
 
 /**
- * Verifies the whole file first, then writes. The identity comes last: a directory that was not finished is refused by a
- * node. Throws a `BackupFormatError` for the file, a `StartError` for the directory or the clock, and a `StorageError` when the disk
- * fails; then nothing is left behind.
+ * Verifies the entire file, then writes the directory. The identity is written last, so a node rejects an unfinished
+ * directory. Throws a `BackupFormatError` for the file, a `StartError` for the directory or the clock, and a
+ * `StorageError` if the disk fails. A failure leaves no files behind.
  */
 export async function restoreCluster(options: RestoreOptions): Promise<Restored> {
   const { data, nodeId } = options;
@@ -85,7 +86,10 @@ export function restoredFrom({ whole, meta, tokens }: SurveyedBackup, newCluster
   return { ...whole, newClusterId, newRevision: meta.revision, tokens };
 }
 
-/** Makes log and snapshot of a cluster whose only member is the owner. The identity is for the caller to write, last. */
+/**
+ * Writes the log and the snapshot of a cluster whose only member is `identity`. The caller writes the identity
+ * afterwards.
+ */
 export async function fillFromBackup(
   directory: DataDirectory,
   survey: SurveyedBackup,
@@ -93,7 +97,7 @@ export async function fillFromBackup(
   revocations: Revocations = {},
 ): Promise<void> {
   const { nodeId, incarnation } = identity;
-  // Where it is, the node tells its cluster when it starts.
+  // The node announces its addresses when it starts.
   const member = { httpAddr: "", raftAddr: "", incarnation, standing: "voter" } as const;
   const configuration: Configuration = {
     voters: [nodeId],
@@ -116,7 +120,7 @@ export async function fillFromBackup(
   }
 }
 
-/** Throws a StartError unless nothing is there. */
+/** Throws a StartError unless the directory is missing or empty. */
 async function requireEmpty(data: string): Promise<void> {
   let names: readonly string[];
   try {
@@ -132,7 +136,7 @@ async function requireEmpty(data: string): Promise<void> {
   );
 }
 
-/** What a new file system has of its own. */
+/** Whether a new file system contains this entry by itself. */
 function isNothing(name: string): boolean {
   return name === "lost+found";
 }
@@ -140,7 +144,7 @@ function isNothing(name: string): boolean {
 // A recovered cluster keeps the revoked node ids, so that the certificate of a removed node stays invalid. A backup has no
 // members, so the ids are saved beside it in `recovery/`, where an interrupted recovery finds them again.
 
-/** The ids, with a cluster level that has them. Empty if no id is revoked. */
+/** The ids, with a cluster version that supports them. Empty if no id is revoked. */
 export type Revocations = Pick<Configuration, "level" | "revoked">;
 
 export async function saveRevocations(root: string, { level, revoked }: Revocations): Promise<void> {

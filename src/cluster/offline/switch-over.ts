@@ -1,9 +1,9 @@
 /**
  * @module
- * The directory of a lost cluster's survivor becomes that of a new cluster's first node.
+ * Converts a surviving node's directory into that of a new cluster's first node.
  *
- * `recovery/` holds all that it takes: a backup, and the new identity. Once both are there, no node starts on the directory,
- * and a crash at any step is gone on from. The last step is one rename, which takes the identity to its place.
+ * `recovery/` holds both inputs: a backup and the new identity. Once both exist, no node starts on the directory, and
+ * the conversion can resume after a crash at any step. The last step atomically renames the identity into place.
  */
 
 import { join } from "node:path";
@@ -19,12 +19,12 @@ export function backupIn(root: string): string {
   return join(recoveryIn(root), "backup.balsa");
 }
 
-/** Removes what an earlier recovery has put aside: `switchOver` takes it for its own. */
+/** Removes the `*.replaced` files of an earlier recovery, which `switchOver` would mistake for its own. */
 export async function forgetReplaced(root: string): Promise<void> {
   for (const path of await replacedPaths(root)) await removeDurably(`${path}${ending}`);
 }
 
-/** Done again from the beginning, it comes to the same. */
+/** Idempotent, so it can be repeated after a crash. */
 export async function switchOver(
   root: string,
   identity: DirectoryIdentity,
@@ -38,14 +38,14 @@ export async function switchOver(
   return restoredFrom(survey, identity.clusterId);
 }
 
-/** All that belongs to the old cluster. How long the node keeps a promise to a leader (`vote-hold`) stays. */
+/** The paths that belong to the old cluster. `vote-hold` is not among them, because the hold still applies. */
 async function replacedPaths(root: string): Promise<readonly string[]> {
   const { logDirectory, watermarkFile, stateDirectory, snapshotDirectory } = await layOut(root, null);
   const files = ["identity.json", "begun", "healing.json", "witness.json"].map((name) => join(root, name));
   return [...files, watermarkFile, logDirectory, stateDirectory, snapshotDirectory];
 }
 
-/** If that was done before, what has the name now is new and unfinished. */
+/** If an earlier attempt moved the path aside, the current file is that attempt's partial output, and is removed. */
 async function putAside(path: string): Promise<void> {
   if (await isAccessible(`${path}${ending}`)) await removeDurably(path);
   else if (await isAccessible(path)) await renameDurably(path, `${path}${ending}`);

@@ -1,6 +1,6 @@
 /**
  * @module
- * Where a node listens, and what others are told.
+ * A node's listen addresses and advertised addresses.
  */
 
 import type { Addresses } from "../../actors/protocol/config.ts";
@@ -17,7 +17,10 @@ import { StartError } from "../../base/errors/balsa-error.ts";
 import type { TlsMode } from "../../base/tls/mode.ts";
 import type { NodeOptions } from "./options.ts";
 
-/** Throws a StartError when others could not reach the node there, or everybody could. */
+/**
+ * Throws a StartError if an advertised address is unreachable for others, or an unsecured port listens outside
+ * loopback.
+ */
 export function addressesOf(options: NodeOptions): Addresses {
   const isClosed = isClosedTo(options);
   const http = listenAddress("http", options.http, options.insecure || isClosed.http);
@@ -30,7 +33,7 @@ export function addressesOf(options: NodeOptions): Addresses {
   };
 }
 
-/** Which ports let nobody in who has not said who they are, on a connection that nobody else reads. */
+/** Returns which ports require both TLS and authentication. */
 export function isClosedTo({ tls, peerTls, tokens }: Pick<NodeOptions, "tls" | "peerTls" | "tokens">): {
   readonly http: boolean;
   readonly raft: boolean;
@@ -40,7 +43,7 @@ export function isClosedTo({ tls, peerTls, tokens }: Pick<NodeOptions, "tls" | "
   return { http: isRequired(tls) && tokens === "required", raft: isRequired(peerTls) };
 }
 
-/** Port 0 replaced by what the listener of that actor got. */
+/** Replaces port 0 by the port that the actor's listener was assigned. */
 export function withPorts(addresses: Addresses, ports: ReadonlyMap<ActorName, number>): Addresses {
   const of = (text: string, actor: ActorName): string => {
     const address = parseAddress(text);
@@ -54,7 +57,7 @@ export function withPorts(addresses: Addresses, ports: ReadonlyMap<ActorName, nu
   };
 }
 
-/** What others are told; with port 0, the port that the system will give. */
+/** Returns the address to advertise. Port 0 is replaced later by `withPorts`. */
 function advertisedAddress(option: string, text: string | undefined, listens: Address): string {
   const told = text ?? formatAddress(listens);
   const address = parseAddress(told);
@@ -62,18 +65,18 @@ function advertisedAddress(option: string, text: string | undefined, listens: Ad
   throw new StartError(`others cannot reach this node at ${told}: tell them where with ${option}: "host:port"`);
 }
 
-/** Where this machine reaches what listens there. A port that takes both is spoken to without TLS, as before it did. */
+/** The URL at which this machine reaches a listener. A port in mode `both` is reached without TLS, as in mode `off`. */
 export function urlHere(listens: string, mode: TlsMode): string {
   return `${mode === "required" ? "https" : "http"}://${addressHere(listens)}`;
 }
 
-/** The same as `host:port`. */
+/** The `host:port` at which this machine reaches a listener. */
 export function addressHere(listens: string): string {
   const address = parseAddress(listens);
   return address === null ? listens : formatAddress(reachableHere(address));
 }
 
-/** `isAllowed`: also outside loopback. */
+/** `allowsNonLoopback` permits an address outside loopback. */
 function listenAddress(option: "http" | "raft", text: string, isAllowed: boolean): Address {
   const address = parseAddress(text);
   if (address === null) throw new StartError(`${option} is "${text}", and has to be host:port, as "127.0.0.1:8091"`);

@@ -1,7 +1,7 @@
 /**
  * @module
- * Arguments of the functions of nodes and clusters. A fault that was misspelt would otherwise be none, and a test that
- * relies on it would pass. Every function here throws a RangeError that says what to write.
+ * Validates the arguments of node and cluster methods. Otherwise a misspelt fault would inject nothing, and a test that
+ * relies on it would pass. Every function throws a RangeError that shows the correct usage.
  */
 
 import { type ActorName, actorNames, type LinkCuts } from "../../actors/runtime/context.ts";
@@ -23,7 +23,7 @@ export function checkCuts(cuts: unknown): asserts cuts is LinkCuts {
   throw new RangeError('setCuts takes lists of node ids, as { to: ["n2"], from: [] }');
 }
 
-/** Whether there is such a node is for the cluster to say. */
+/** Checks only the type. The cluster checks that the node exists. */
 export function checkId(id: unknown): asserts id is string {
   if (typeof id === "string") return;
   const { id: meant } = fieldsOf(id);

@@ -1,7 +1,7 @@
 /**
  * @module
- * What `startNode` and `startCluster` take, option by option. A wrong one is a StartError that names it: left to itself,
- * `insecure: "false"` would open a node to everybody, and a misspelt `data` would lose a store.
+ * Validates the options of `startNode` and `startCluster`. An invalid option causes a StartError that names it.
+ * Unchecked, `insecure: "false"` would expose a node, and a misspelt `data` would lose a store.
  */
 
 import { isNodeId } from "../../base/address/node-id.ts";
@@ -68,7 +68,7 @@ const nodeExpectations: Expectations<StartOptions> = {
   signal: aSignal,
 };
 
-/** Of a join; the other kinds have nothing beside their kind. */
+/** Only `join` has fields besides `kind`. */
 const joinExpectations: Readonly<Record<string, Expectation>> = {
   kind: () => null,
   url: aUrl,
@@ -97,7 +97,7 @@ const ofEachNode: readonly Exclude<OfEachNode, "data" | "peerTls" | "log">[] = [
   "nodeToken",
 ];
 
-/** Throws a StartError; options that are undefined count as left out. */
+/** Throws a StartError. Undefined options count as omitted. */
 export function checkNodeOptions(options: StartOptions): void {
   requireObject("startNode", options, '{ data: "./data" }');
   checkNames("startNode", options, Object.keys(nodeExpectations));
@@ -121,7 +121,7 @@ function checkCredentials({ begin, peers = [], nodeToken }: StartOptions): void 
   );
 }
 
-/** Throws a StartError; what `startNode` checks as well is left to it. */
+/** Throws a StartError. Checks that span several node options run when each node starts. */
 export function checkClusterOptions(options: ClusterOptions): void {
   requireObject("startCluster", options, "{ nodes: 3 }");
   const names = [...Object.keys(nodeExpectations), "nodes"];
@@ -148,7 +148,7 @@ export function checkClusterOptions(options: ClusterOptions): void {
   checkTls("tls", options.tls, ["cert", "key"]);
 }
 
-/** Left to itself, a name that does not exist here, as `requestCert`, would protect nothing. */
+/** Rejects unknown names: an ignored option such as `requestCert` would give a false sense of security. */
 function checkTls(option: string, tls: object | undefined, needed: readonly string[]): void {
   if (tls === undefined) return;
   const known = Object.keys(tlsExpectations);
@@ -159,7 +159,7 @@ function checkTls(option: string, tls: object | undefined, needed: readonly stri
   if (missing !== undefined) refuse(`${option}.${missing}`, undefined, pemSource(undefined) ?? "");
 }
 
-/** A variable of the environment that is not set would otherwise lose a store without a word. */
+/** Reports an explicit `data: undefined`. An unset environment variable would otherwise lose a store silently. */
 function checkData(options: StartOptions): void {
   if (options.data !== undefined || !Object.hasOwn(options, "data")) return;
   const temporary = "without a directory, the store is in a temporary one that is removed when the node closes";

@@ -1,12 +1,12 @@
 /**
  * @module
- * What a cluster inside one program is started with, and what its owner can do with it.
+ * The options and the interface of an in-process cluster.
  */
 
 import type { BalsaClient } from "../../client/balsa-client.ts";
 import type { BalsaNode, LogLine, NodeOptions } from "./options.ts";
 
-/** What `startCluster` chooses for each of its nodes. */
+/** The options that `startCluster` sets for each node. */
 export type OfEachNode =
   | "id"
   | "http"
@@ -19,51 +19,105 @@ export type OfEachNode =
   | "nodeToken"
   | "log";
 
-/** Beside these, any option that is the same for all nodes, as `tickMs`. */
+/** Also accepts any node option that all nodes share, such as `tickMs`. */
 export interface ClusterOptions extends Partial<Omit<NodeOptions, OfEachNode>> {
-  /** 1 to 9, named `n1`, `n2`, …; default 3. */
+  /** The number of nodes, 1 to 9. They are named `n1`, `n2`, … Default: 3. */
   readonly nodes?: number;
-  /** Default: nothing is logged. */
+  /** Receives the log lines of all nodes. Default: nothing is logged. */
   readonly log?: (nodeId: string, line: LogLine) => void;
-  /** Aborted while the cluster starts, `startCluster` rejects with its reason and leaves nothing behind; later, it closes. */
+  /**
+   * Aborting during startup makes `startCluster` clean up and reject with the signal's reason. Aborting later closes
+   * the cluster.
+   */
   readonly signal?: AbortSignal;
 }
 
 /**
- * Nodes on any free ports of 127.0.0.1, in a temporary directory that is removed when the cluster closes.
+ * Nodes on free ports of 127.0.0.1, in a temporary directory that is removed when the cluster closes.
  *
- * They share this process, and with it Node's thread pool: `UV_THREADPOOL_SIZE=16` in the environment gives them as much
- * as nodes of their own have.
+ * They share this process's libuv thread pool. `UV_THREADPOOL_SIZE=16` in the environment gives it the size that
+ * `balsa serve` uses.
  */
 export interface Cluster extends AsyncDisposable {
-  /** The newest life of each node, in the order in which they were added; crashed ones are among them. */
+  /** The latest instance of each node, in the order of addition. Includes crashed nodes. */
   readonly nodes: readonly BalsaNode[];
-  /** Talks to whichever of the present nodes answers; closed with the cluster. */
+  /** A client for all current nodes, with failover. Closed with the cluster. */
   readonly client: BalsaClient;
-  /** Throws a RangeError when there is no such node. */
+  /**
+   * Returns the node with this id. Throws a RangeError if there is none.
+   *
+   * @example
+   * await cluster.node("n2").crash();
+   */
   node(id: string): BalsaNode;
-  /** Resolves once a node leads and most nodes are in its term; rejects with `NO_LEADER` after 30 s. */
+  /**
+   * Resolves with the leader once a majority of the nodes is in its term. Rejects with `NO_LEADER` after 30 s.
+   *
+   * @example
+   * const leader = await cluster.leader();
+   * console.log(leader.id, leader.standing.term);
+   */
   leader(): Promise<BalsaNode>;
-  /** Starts one node more; resolves once it is a voter and ready. */
+  /**
+   * Starts another node. Resolves once it is a voter and ready.
+   *
+   * @example
+   * const node = await cluster.add();
+   */
   add(): Promise<BalsaNode>;
-  /** Takes a node out of the cluster, ends it and removes its directory. Rejects with a BalsaError when it is refused. */
+  /**
+   * Removes a member, stops its node and deletes its directory. Rejects with a BalsaError if the cluster rejects the
+   * change.
+   *
+   * @example
+   * await cluster.remove("n3");
+   */
   remove(id: string): Promise<void>;
-  /** Resolves once that node leads; rejects with a BalsaError. */
+  /**
+   * Transfers leadership. Resolves once that node is the leader, or rejects with a BalsaError.
+   *
+   * @example
+   * await cluster.transfer("n2");
+   */
   transfer(id: string): Promise<void>;
   /**
-   * Starts a node again on its directory and at its addresses, after closing it when it had not ended. Resolves once it
-   * listens: `ready()` of the new life says when it serves.
+   * Restarts a node with the same directory and addresses, closing it first if it is running. Resolves with the new
+   * instance once it listens. Its `ready()` resolves once it serves requests.
+   *
+   * @example
+   * const node = await cluster.restart("n2");
+   * await node.ready();
    */
   restart(id: string): Promise<BalsaNode>;
   /**
-   * Lets nodes hear only those of their own group, until `heal` or the next partition; nodes that are in no group
-   * are one together. It is in force on all nodes when this resolves, and holds for nodes that are started later.
+   * Lets nodes communicate only within their group, until `heal` or the next partition. Unlisted nodes form one more
+   * group. In effect on all nodes when this resolves, and applies to nodes that start later.
+   *
+   * @example
+   * await cluster.partition(["n1"], ["n2", "n3"]);
    */
   partition(...groups: readonly (readonly string[])[]): Promise<void>;
-  /** Cuts one direction of one link, beside whatever else is cut. */
+  /**
+   * Cuts one direction of one link, in addition to existing cuts.
+   *
+   * @example
+   * await cluster.cut({ from: "n1", to: "n2" });
+   */
   cut(link: { readonly from: string; readonly to: string }): Promise<void>;
-  /** Mends all links; in force when it resolves. */
+  /**
+   * Restores all links. In effect when this resolves.
+   *
+   * @example
+   * await cluster.partition(["n1"]);
+   * await cluster.heal();
+   */
   heal(): Promise<void>;
-  /** Ends all nodes and removes what they wrote. */
+  /**
+   * Stops all nodes and deletes their data.
+   *
+   * @example
+   * const cluster = await startCluster();
+   * await cluster.close();
+   */
   close(): Promise<void>;
 }

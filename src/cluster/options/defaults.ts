@@ -1,6 +1,6 @@
 /**
  * @module
- * Every bound of a node, in one place, with its unit last in its name.
+ * A node's defaults and limits. Each name includes its unit.
  */
 
 import type { RaftOptions } from "../../raft/options.ts";
@@ -24,20 +24,20 @@ interface NodeLimits {
   readonly proposalsInFlightMax: number;
   readonly defaultTimeoutMs: number;
   readonly peerQueueBytesMax: number;
-  /** Between nodes; holds the largest command with room to spare. */
+  /** The limit of a peer frame. Exceeds the largest command by a wide margin. */
   readonly frameBytesMax: number;
-  /** What `valueBytesMax` may be set to. */
+  /** The upper limit of `valueBytesMax`. */
   readonly valueBytesMaxMax: number;
   readonly tickMsMin: number;
   readonly tickMsMax: number;
-  /** With fewer, one late heartbeat is an election. */
+  /** With fewer ticks, one late heartbeat would start an election. */
   readonly electionTimeoutTicksMin: number;
   readonly electionTimeoutTicksMax: number;
 }
 
 export const defaults: Defaults = {
   tickMs: 100,
-  /** One to two seconds without a leader before an election: loaded machines pause for that long. */
+  /** An election starts after one to two seconds without a leader. Loaded machines can pause for almost that long. */
   electionTimeoutTicks: 10,
   valueBytesMax: mebibyte,
   historyBytesMax: 256 * mebibyte,
@@ -47,9 +47,9 @@ export const defaults: Defaults = {
 
 export const nodeLimits: NodeLimits = {
   keyBytesMax: 4096,
-  /** A key percent-encoded whole is three times its bytes; the rest is for the other headers. */
+  /** Percent-encoding can triple a key's size. The rest is for the other headers. */
   headerBytesMax: 32 * 1024,
-  /** Requests that wait in ingress, in all. */
+  /** The total of requests that wait in ingress. */
   pendingRequestsMax: 20_000,
   proposalsInFlightMax: 4_096,
   defaultTimeoutMs: 5_000,
@@ -68,22 +68,22 @@ interface Pace {
   readonly leaseReads: boolean;
 }
 
-/** What is kept for members that lag: so many times the log that makes a snapshot due. */
+/** The log retained for lagging members, as a multiple of `snapshotLogBytes`. */
 const laggardLogs = 8;
 
-/** An election timeout: without a leader for so long, nodes would elect another anyway. */
+/** One election timeout: after that long without a leader, nodes would start an election anyway. */
 export function voteHoldMs({ tickMs, electionTimeoutTicks, leaseReads }: Pace): number {
   return leaseReads ? tickMs * electionTimeoutTicks : 0;
 }
 
-/** Before a node that has lost its data is taken in anew, nobody may have answered in its name for so long. */
+/** How long a member must be unresponsive before a node that has lost its data may rejoin under its id. */
 export function healSilenceMs({ tickMs, electionTimeoutTicks }: Pace): number {
   return 10 * tickMs * electionTimeoutTicks;
 }
 
 /**
- * A healthy node confirms its state every two to four ticks, and may learn of a commit two ticks late. Below a second,
- * pauses of the machine would matter more than ticks.
+ * A healthy node confirms its state every two to four ticks, and may learn of a commit two ticks late. The minimum is
+ * one second, because below that machine pauses matter more than ticks.
  */
 export function stateAgeMsMax({ tickMs }: Pick<Pace, "tickMs">): number {
   return Math.max(1_000, 10 * tickMs);
@@ -98,14 +98,17 @@ export function raftOptions(id: string, seed: number, pace: Pace & { readonly sn
     electionTimeoutTicks,
     voteHoldMs: voteHoldMs(pace),
     heartbeatTicks: 1,
-    /** At least five in an election timeout. */
+    /** At least five heartbeats per election timeout. */
     idleHeartbeatTicks: electionTimeoutTicks >= 10 ? 2 : 1,
     preVote: true,
     checkQuorum: "eachTick",
     inflightMessagesMax: 256,
     inflightBytesMax: 8 * mebibyte,
     appendBytesMax: 2 * mebibyte,
-    /** Above what the nodes of usual clusters have under way together: their writes wait at them, and are not refused here. */
+    /**
+     * Exceeds the total that a typical cluster's nodes have in flight, so writes queue in ingress and the leader need
+     * not reject them.
+     */
     uncommittedBytesMax: 64 * mebibyte,
     applyingBytesMax: 4 * mebibyte,
     unappliedBytesMax: 8 * mebibyte,

@@ -1,16 +1,16 @@
 /**
  * @module
- * What a value from a program has to be, in words for the one who wrote it.
+ * Validators for option values. Each describes what it expects.
  */
 
 import { parseAddress } from "../../base/address/address.ts";
 import { originUrl } from "../../base/cache/group-rules.ts";
 import { quoted } from "../../base/errors/secret.ts";
 
-/** Null when the value is right; otherwise what it has to be, to be read after "has to be". */
+/** Returns null for a valid value. Otherwise returns what is expected, as text that follows "has to be". */
 export type Expectation = (value: unknown) => string | null;
 
-/** A wrong value as a message shows it. */
+/** Formats an invalid value for an error message. */
 export function shown(value: unknown): string {
   if (typeof value === "string") return quoted(value, 60);
   if (typeof value === "function") return "a function";
@@ -48,12 +48,12 @@ export const folderUrls: Expectation = oneOf(
   (value) => isListOf(value, (item) => typeof item === "string" && originUrl(item) !== null),
 );
 
-/** `example` is one of them. */
+/** Expects a list of strings. `example` is one item, for the message. */
 export function textsAs(example: string): Expectation {
   return oneOf(`a list of strings, as ["${example}"]`, isListOfText);
 }
 
-/** From `least` to `most`, both included. */
+/** Both bounds are inclusive. */
 export function aNumber(least: number, most: number): Expectation {
   const expected =
     most === Number.POSITIVE_INFINITY ? `a number from ${least} up` : `a number from ${least} to ${most}`;

@@ -10,18 +10,18 @@ import { StartError } from "../../base/errors/balsa-error.ts";
 import { nearest } from "../../base/errors/nearest.ts";
 import type { NodeOptions } from "./options.ts";
 
-/** What happens without each of these. */
+/** The options whose misspelling is an error, each with the reason. */
 const guarding: Partial<Record<keyof NodeOptions, string>> = {
   data: "without it, the store is in a temporary directory that is removed when the node closes",
   begin: "without it, the node begins a cluster of its own",
   peers: "without it, a second cluster may begin beside the one of these nodes",
-  tls: "without it, what clients send can be read on its way",
-  peerTls: "without it, nodes take anyone for a node",
+  tls: "without it, what clients send can be read in transit",
+  peerTls: "without it, nodes accept any peer",
   allowedHosts: "it limits who may connect",
   corsOrigins: "it limits who may connect",
 };
 
-/** What other stores and frameworks call it, in lower case. */
+/** Option names in other stores and frameworks, in lower case, and their equivalents here. */
 const otherNames: Readonly<Record<string, keyof NodeOptions>> = {
   databasepath: "data",
   datadir: "data",
@@ -57,7 +57,7 @@ const otherNames: Readonly<Record<string, keyof NodeOptions>> = {
   logger: "log",
 };
 
-/** What sounds as if it protected the store. */
+/** Names that suggest authentication. */
 const protection: ReadonlySet<string> = new Set([
   "auth",
   "credentials",
@@ -71,7 +71,7 @@ const protection: ReadonlySet<string> = new Set([
 
 const warned = new Set<string>();
 
-/** `caller` is the function that was given `options`; `known` are the names that it takes. */
+/** `caller` is the function that received `options`. `known` lists the names that it accepts. */
 export function checkNames(caller: string, options: object, known: readonly string[]): void {
   for (const [name, value] of Object.entries(options)) {
     if (value === undefined || known.includes(name)) continue;
@@ -90,7 +90,7 @@ export function checkNames(caller: string, options: object, known: readonly stri
   }
 }
 
-/** The option that has this name here, or the nearest to it. */
+/** Returns the known option with this name or alias, or the closest match. */
 export function meantBy(name: string, known: readonly string[]): string | undefined {
   if (known.includes(name)) return name;
   const other = otherNames[plainOf(name)];
@@ -106,7 +106,7 @@ function lossWithout(name: string): string | undefined {
   return loss === undefined ? undefined : `${loss.charAt(0).toUpperCase()}${loss.slice(1)}`;
 }
 
-/** Programs start with such options today, so this only tells their author. */
+/** Only warns, because existing programs pass such options and must keep working. */
 export function warnOnce(text: string): void {
   if (warned.has(text)) return;
   warned.add(text);

@@ -1,6 +1,6 @@
 /**
  * @module
- * What a node is started with, and what its owner can ask of it.
+ * The options and the interface of a node.
  */
 
 import type { ActorName, LinkCuts, LogFields } from "../../actors/runtime/context.ts";
@@ -8,18 +8,18 @@ import type { CredentialFiles } from "../../base/tls/credentials.ts";
 import type { TlsMode } from "../../base/tls/mode.ts";
 import type { BalsaClient } from "../../client/balsa-client.ts";
 
-/** Something for the operator's eyes. */
+/** One structured log entry. */
 export interface LogLine {
   readonly level: "debug" | "info" | "warn" | "error";
-  /** `main` or the actor that says it. */
+  /** `main`, or the name of the actor that logged it. */
   readonly actor: string;
   readonly message: string;
   readonly fields: LogFields;
 }
 
 /**
- * How a node begins on a directory that has not begun before. On one that has, `bootstrap` and `join` mean
- * `continue`, so that a unit file may keep its flag; `continue` on an empty one is a StartError.
+ * How a node starts on an empty directory. On an initialized directory, `bootstrap` and `join` mean `continue`, so a
+ * unit file can keep its flag. `continue` on an empty directory is a StartError.
  */
 export type Begin =
   | { readonly kind: "bootstrap" }
@@ -29,153 +29,209 @@ export type Begin =
 
 /** The backups that a node makes on a schedule. */
 export interface BackupPlan {
-  /** Made when it is not there. */
+  /** Where the backups are written. Created if missing. */
   readonly directory: string;
   /** Milliseconds from one backup to the next. */
   readonly everyMs: number;
-  /** How many of this node's stay there. */
+  /** How many of this node's backups to retain. */
   readonly keep: number;
   /** Whether they include the cluster's tokens: names, permissions and hashes, no secrets. Default false. */
   readonly tokens?: boolean;
 }
 
-/** For `balsa serve`. */
+/** The defaults of `balsa serve`. */
 export const backupDefaults: Omit<BackupPlan, "directory"> = { everyMs: 24 * 60 * 60 * 1000, keep: 7 };
 
-/** Names of files have seconds. */
+/** File names have a resolution of one second. */
 export const backupEveryMsMin = 1_000;
 
-/** The value of a key; null or undefined when there is none. Text is UTF-8. */
+/**
+ * Loads the value of a key. Returns null or undefined if there is none. A string is stored as UTF-8.
+ *
+ * @example
+ * const load: LoadCached = (key) => `Hello, ${key}`;
+ * const node = await startNode({ caches: { greetings: load } });
+ */
 export type LoadCached = (
   key: string,
 ) => Uint8Array | string | null | undefined | Promise<Uint8Array | string | null | undefined>;
 
 export interface CacheOptions {
   readonly load: LoadCached;
-  /** Of keys and values in memory; default 64 MiB. */
+  /** The memory limit for keys and values. Default: 64 MiB. */
   readonly bytesMax?: number;
-  /** How long a value is fresh; default: until it is forgotten. */
+  /** How long a value is fresh. Default: until it is invalidated. */
   readonly ttlMs?: number;
-  /** How long after that it may be served while it is loaded anew; default 0. */
+  /** How long an expired value may be served while it is reloaded. Default: 0. */
   readonly staleWhileRevalidateMs?: number;
-  /** How long a load may take; default 5 000. */
+  /** How long a load may take. Default: 5 000. */
   readonly timeoutMs?: number;
 }
 
-/** By the names of the groups. */
+/** Loaders by group name. */
 export type ProgramCaches = Readonly<Record<string, LoadCached | CacheOptions>>;
 
-/** Paths of PEM files, which are taken up anew when they are replaced, or what such files hold. */
+/** Each credential is PEM content, or the path of a PEM file that is reloaded when it is replaced. */
 export interface TlsOptions extends CredentialFiles {
-  /** `both` takes plain connections as well, on the same port. Default: `required`. */
+  /** `both` also accepts plaintext connections on the same port. Default: `required`. */
   readonly mode?: TlsMode;
 }
 
-/** Nodes are known by their certificates, so each needs the authorities of the others'. */
+/** Nodes authenticate each other by certificate, so `ca` is required. */
 export interface PeerTlsOptions extends TlsOptions {
   readonly ca: NonNullable<CredentialFiles["ca"]>;
 }
 
-/** Complete; `completeOptions` fills in what a program leaves out. Addresses are `host:port`; port 0 takes any. */
+/**
+ * All options, after `completeOptions` has added the defaults. Addresses are `host:port`, and port 0 selects a free
+ * port.
+ */
 export interface NodeOptions {
   readonly id: string;
+  /** The listen address for clients. */
   readonly http: string;
+  /** The listen address for other nodes. */
   readonly raft: string;
-  /** The node's own directory; made when it is not there. */
+  /** The node's data directory. Created if missing. */
   readonly data: string;
   readonly begin: Begin;
-  /** URLs of nodes: asked whether they know a cluster before a new one is begun, and where they are when all have moved. */
+  /**
+   * URLs of other nodes. They are checked for an existing cluster before a bootstrap, and queried for their addresses
+   * if all members have moved.
+   */
   readonly peers?: readonly string[];
-  /** Whether a node whose log is damaged or lost lets its cluster take it in anew; otherwise it does not start. */
+  /** Whether a node with a damaged or lost log resyncs from its cluster. If false, it fails to start. */
   readonly heal: boolean;
-  /** What others are told, where it differs from what is listened on. */
+  /** The address that clients and other nodes use for HTTP, if it differs from `http`. */
   readonly advertiseHttp?: string;
+  /** The address that other nodes use for Raft, if it differs from `raft`. */
   readonly advertiseRaft?: string;
   /** Allows addresses outside loopback, without encryption or authentication. */
   readonly insecure: boolean;
-  /** TLS on the port for clients; without it there is none. */
+  /** TLS for the client port. Default: none. */
   readonly tls?: TlsOptions;
-  /** TLS between nodes, in both directions. */
+  /** Mutual TLS between nodes. */
   readonly peerTls?: PeerTlsOptions;
   readonly allowedHosts: readonly string[];
   readonly corsOrigins: readonly string[];
   /**
-   * Whether requests have tokens. `accepted`: one without is served as if there were none, and a wrong one is refused.
-   * Left out, `off`.
+   * Whether requests need a token. With `accepted`, a request without a token is served as with `off`, and one with an
+   * invalid token is rejected. Default: `off`.
    */
   readonly tokens?: "off" | "accepted" | "required";
   /** An admin's token, sent to other nodes to join and for cache groups. Not needed with a certificate (`peerTls`). */
   readonly nodeToken?: string;
-  /** What cache groups may load from: URLs of folders, as `http://127.0.0.1:3000/images/`. */
+  /** The base URLs from which cache groups may load, such as `http://127.0.0.1:3000/images/`. */
   readonly cacheOrigins?: readonly string[];
-  /** Cache groups whose values this program gives, by name: a function of the key, or one with its bounds. */
+  /**
+   * Cache groups whose values this program loads, by name. Each is a load function, or an object with `load` and
+   * limits.
+   */
   readonly caches?: ProgramCaches;
   readonly valueBytesMax: number;
   readonly tickMs: number;
   readonly electionTimeoutTicks: number;
-  /** `level=lease` is answered by the leader's lease; every node of a cluster must have it, and the same election timeout. */
+  /**
+   * Serves `level=lease` reads from the leader's lease. All nodes of a cluster need the same setting and election
+   * timeout.
+   */
   readonly leaseReads: boolean;
   readonly historyBytesMax: number;
-  /** A snapshot is due when the log exceeds this, and half the last snapshot. Left out: 64 MiB, more for a larger state. */
+  /**
+   * A snapshot is due when the log exceeds both this size and half the last snapshot. Default: 64 MiB, more for a
+   * larger state.
+   */
   readonly snapshotLogBytes?: number;
-  /** Requests that take so long are logged with the time of each stage; 0 logs none. */
+  /** Requests that take this long are logged with the duration of each stage. 0 disables this. */
   readonly slowRequestMs: number;
-  /** Backups of the cluster that this node makes by itself; none when it is left out. */
+  /** Scheduled backups of the cluster, written by this node. Default: none. */
   readonly backups?: BackupPlan;
   readonly log: (line: LogLine) => void;
   /**
-   * Aborted while the node starts, it ends the start, which rejects with the signal's reason and leaves nothing behind;
-   * later, it closes the node. Without it, a start fails after a minute when no node answers where it is to join.
+   * Aborting during startup makes `startNode` clean up and reject with the signal's reason. Aborting later closes the
+   * node. Without a signal, startup fails after a minute if no node responds at the join URL.
    */
   readonly signal?: AbortSignal;
 }
 
 /**
- * Options of a node inside a program. The defaults are those of `balsa serve`, except that `id` is `n1`, both addresses
- * are any free port of 127.0.0.1, and nothing is logged.
+ * The options of an embedded node. The defaults are those of `balsa serve`, except that `id` is `n1`, both addresses
+ * are free ports of 127.0.0.1, and nothing is logged.
  *
- * Without `data`, the node starts a cluster of its own in a temporary directory, which is removed when the node ends.
- * With `data`, `begin` has to say how an empty directory begins.
+ * Without `data`, the node bootstraps its own cluster in a temporary directory, which is removed when the node stops.
+ * With `data`, an empty directory requires `begin`.
  */
 export type StartOptions = Partial<NodeOptions>;
 
-/** Where a node stands, as it shows itself: known at once, also while its actors stand still; of an ended node, the last. */
+/**
+ * A node's Raft status. It is read from shared memory, so it is available even while actors are stalled. A stopped node
+ * keeps its last status.
+ */
 export interface NodeStanding {
   readonly role: "follower" | "preCandidate" | "candidate" | "leader";
   readonly term: number;
   readonly commitIndex: number;
   readonly appliedIndex: number;
-  /** The last index that the newest snapshot holds; 0 without one. */
+  /** The last index in the newest snapshot, or 0 without a snapshot. */
   readonly snapshotIndex: number;
 }
 
+/** A node that runs in this process. */
 export interface BalsaNode extends AsyncDisposable {
   readonly id: string;
-  /** Where this machine reaches it, whatever others are told. */
+  /** The URL at which this machine reaches the node, regardless of the advertised address. */
   readonly httpUrl: string;
   /** `host:port` at which it listens for other nodes. */
   readonly raftAddr: string;
   /** The node's directory. */
   readonly data: string;
-  /** Resolves when the node has closed in order, rejects naming the actor when it ended unexpectedly. */
+  /** Resolves after a graceful shutdown. Rejects after a failure, naming the actor that failed. */
   readonly closed: Promise<void>;
+  /** The node's current role, term and indexes. */
   readonly standing: NodeStanding;
-  /** Talks to this node alone; closed with it. */
+  /** A client for this node only. Closed with the node. */
   readonly client: BalsaClient;
-  /** Resolves once `/readyz` is 200; rejects when the node ends before. */
+  /**
+   * Resolves once `/readyz` returns 200. Rejects if the node stops first.
+   *
+   * @example
+   * const node = await startNode();
+   * await node.ready();
+   * await node.client.put("greeting", "hello");
+   */
   ready(): Promise<void>;
-  /** Hands leadership over, finishes what runs, closes. The directory is free when it resolves. */
+  /**
+   * Shuts down gracefully: finishes requests in flight and transfers leadership. The directory is unlocked when this
+   * resolves.
+   *
+   * @example
+   * process.once("SIGTERM", () => void node.close());
+   */
   close(): Promise<void>;
   /**
-   * Fault switch: ends the node as `kill -9` would, nothing flushed and nobody told; with an actor's name, ends that
-   * thread, and the node with it as after any failure. `closed` rejects. The directory is free when it resolves.
+   * Fault injection: stops the node like `kill -9`, without flushing or notifying peers. With an actor's name, it kills
+   * that thread, and the node stops as after any failure. `closed` rejects. The directory is unlocked when this
+   * resolves.
+   *
+   * @example
+   * const leader = await cluster.leader();
+   * await leader.crash();
    */
   crash(actor?: ActorName): Promise<void>;
-  /** Fault switch: blocks the actor's thread solid. Resolves when it is about to be blocked, or has ended. */
+  /**
+   * Fault injection: blocks an actor's thread. Resolves just before the thread blocks, or if it has stopped.
+   *
+   * @example
+   * await node.stall("log", 500); // Like a disk that hangs for 500 ms.
+   */
   stall(actor: ActorName, milliseconds: number): Promise<void>;
   /**
-   * Fault switch: what of this node's links to its peers is cut, in place of what was cut before. HTTP is not touched.
-   * In force when it resolves.
+   * Fault injection: cuts these links to and from peers, and restores all others. HTTP is not affected. In effect when
+   * this resolves.
+   *
+   * @example
+   * await node.setCuts({ to: ["n2"], from: [] }); // Drops messages to n2.
+   * await node.setCuts({ to: [], from: [] }); // Restores the link.
    */
   setCuts(cuts: LinkCuts): Promise<void>;
 }

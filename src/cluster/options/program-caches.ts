@@ -1,6 +1,6 @@
 /**
  * @module
- * Cache groups whose values the embedding program gives: what it says of them, and the calls of its functions.
+ * Cache groups whose values the embedding program loads: validates their options, and calls their load functions.
  */
 
 import type { ProgramCache } from "../../actors/protocol/config.ts";
@@ -11,7 +11,7 @@ import type { CacheOptions, LoadCached, NodeOptions, ProgramCaches } from "./opt
 
 const timeoutMsMax = 60_000;
 
-/** Whether a program's `caches` can be used. */
+/** Whether the `caches` option is valid. */
 export function isCaches(value: unknown): value is ProgramCaches {
   if (typeof value !== "object" || value === null) return false;
   return Object.entries(value).every(([name, cache]) => isGroupName(name) && isCache(cache));
@@ -40,10 +40,10 @@ export function programCachesOf(caches: ProgramCaches): readonly ProgramCache[] 
   });
 }
 
-/** Of failures of one group, one is told in this time. */
+/** Each group logs at most one failure per interval. */
 const failuresApartMs = 1_000;
 
-/** Calls the program's functions as ingress asks. */
+/** Calls the program's load functions for ingress. */
 export class ProgramValues {
   readonly #caches: ProgramCaches;
   readonly #options: Pick<NodeOptions, "valueBytesMax" | "log">;
@@ -54,7 +54,7 @@ export class ProgramValues {
     this.#options = options;
   }
 
-  /** Never rejects: the program's log says why a function failed. */
+  /** Never rejects. A failed load is logged and returned as `valueFailed`. */
   async answer({ loadId, group, key }: IngressToMain): Promise<MainToIngress> {
     try {
       const value = await load(this.#caches[group], key);
@@ -80,7 +80,7 @@ async function load(cache: LoadCached | CacheOptions | undefined, key: string): 
   const value = await (typeof cache === "function" ? cache(key) : cache?.load(key));
   if (value === undefined || value === null) return null;
   if (typeof value === "string") return Buffer.from(value);
-  // Of any realm: test runners such as Jest have their own Uint8Array.
+  // Accepts views from any realm: test runners such as Jest have their own Uint8Array.
   if (ArrayBuffer.isView(value)) return new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
   throw new TypeError(`load gave ${typeof value}, and has to give a string, a Uint8Array, or null`);
 }

@@ -1,6 +1,6 @@
 /**
  * @module
- * What a program left out of a node's options, filled in.
+ * Adds the defaults to a node's options.
  */
 
 import { withoutSecrets } from "../../base/errors/secret.ts";
@@ -10,7 +10,7 @@ import { defaults } from "./defaults.ts";
 import type { LogLine, NodeOptions, StartOptions, TlsOptions } from "./options.ts";
 import { intendedPath, isLiteralPath } from "./user-path.ts";
 
-/** Makes the directory when none is named: then it is temporary, and the node's to remove. Undefined is left out. */
+/** Without `data`, creates a temporary directory that the node must remove. Undefined options count as omitted. */
 export async function completeOptions(
   asked: StartOptions,
 ): Promise<{ readonly options: NodeOptions; readonly temporary: boolean }> {

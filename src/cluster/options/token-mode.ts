@@ -1,6 +1,6 @@
 /**
  * @module
- * Whether a node's requests have tokens, as options and flags say it.
+ * The values of the `tokens` option and flag.
  */
 
 import type { TokenMode } from "../../actors/protocol/config.ts";

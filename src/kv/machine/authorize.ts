@@ -1,9 +1,10 @@
 /**
  * @module
- * A write is judged again when it is applied, by the tokens and leases there. So neither a node that lags nor one that was
- * cut off lets anything in that is no longer allowed.
+ * Authorizes a write again when it is applied, against the tokens and leases at that log index. So a lagging or
+ * partitioned node cannot admit a write that is no longer allowed.
  *
- * All nodes have to judge the same: what changes a verdict here or in `right.ts` needs a new level (docs/formats.md).
+ * All nodes must reach the same decision. Changing a decision here or in `permission.ts` needs a new cluster version
+ * (docs/formats.md).
  */
 
 import type { Command, Operation, Principal } from "../command.ts";
@@ -25,15 +26,16 @@ const forbidden: Refusal = { kind: "forbidden" };
 
 const decoded = new WeakMap<Setting, Token | undefined>();
 
-/** Of one setting, it is decoded once. */
+/** Decodes the token once per metadata item. */
 function tokenOf(setting: Setting, codec: Pick<ResultCodec, "decode">): Token | undefined {
   if (!decoded.has(setting)) decoded.set(setting, decodeToken(setting.value, codec));
   return decoded.get(setting);
 }
 
 /**
- * Why the token may not do it; null when it may, and for a command without one. A token's end is no matter here: clocks
- * differ, and the same command must do the same on every node. The node that took the request has looked at its own.
+ * Returns why the token may not run the operation; null if it may, or if the command has no token. Token expiry is not
+ * checked here: clocks differ, and a command must have the same effect on every node. The node that received the
+ * request has checked it against its own clock.
  */
 export function* judge(
   { settings, batch, codec }: Execution,
@@ -56,7 +58,9 @@ export function* judge(
   return null;
 }
 
-/** A lease takes only keys within its owner's prefixes. An empty one serves only tokens that overlap them. */
+/**
+ * A lease accepts only keys within its owner's prefixes. An empty lease can be used only by tokens that overlap them.
+ */
 function ownerPermits(lease: LeaseRecord | undefined, { key }: LeaseUse, { write }: Rights): boolean {
   if (lease?.owner === undefined) return true;
   if (key !== undefined) return ownsKey(lease.owner, key);
@@ -70,7 +74,7 @@ export function ownerOfNewLeases({ leaseOwner, settings, codec }: Execution): Ui
   return rights && encodeOwner(rights);
 }
 
-/** What `judge` will want to read in order, as far as the rows before the batch tell. */
+/** The scans that `authorize` will need, predicted from the rows before the batch. */
 export function scansOfJudgement(
   { principal, operation }: Command,
   reader: RowReader,
@@ -84,7 +88,7 @@ export function scansOfJudgement(
   return uses.flatMap(({ leaseId }) => others.map(({ from, to }) => attachmentScanWithin(leaseId, from, to)));
 }
 
-/** Undefined when there is no such token any more. */
+/** Undefined if the token no longer exists. */
 function rightsOf(
   setting: Setting | undefined,
   { index }: Principal,

@@ -1,9 +1,9 @@
 /**
  * @module
- * What one command does to the state.
+ * Executes one command against the state.
  *
- * A command that reads ranges may need rows that have to be read first. It may be given up then, and must leave no trace. So
- * it stages its changes only after it has read everything. A large one rests on its way (`Steps`).
+ * A command that reads ranges may need rows that are not loaded yet. It may then be abandoned, and must leave no trace.
+ * So it stages its changes only after it has read everything. A large command yields periodically (`Steps`).
  */
 
 import type { Condition, KeyValue, Operation } from "../command.ts";
@@ -20,7 +20,7 @@ import { prepareLeaseEnd, prepareLeaseEnds } from "./lease-end.ts";
 import { leaseBytesOf } from "./staged-batch.ts";
 import { type Draft, draftTransaction } from "./transaction-run.ts";
 
-/** What is surely to be read in order before the operation can be executed; it may turn out to need more. */
+/** The scans that the operation certainly needs. It may turn out to need more. */
 export function scansOf(operation: Operation): readonly Scan[] {
   if (isSmall(operation)) return [];
   switch (operation.kind) {
@@ -37,7 +37,7 @@ export function scansOf(operation: Operation): readonly Scan[] {
   }
 }
 
-/** Whether an operation needs no rows in order and changes few keys. */
+/** Whether an operation is small: it needs no scan and changes few keys. */
 const small = {
   put: true,
   putAll: false,
@@ -50,7 +50,7 @@ const small = {
   leaseExpire: false,
   leasesExpire: false,
   sessionOpen: true,
-  setting: true,
+  metadata: true,
   compact: true,
 } as const;
 
@@ -81,7 +81,9 @@ export function executeSmall(execution: Execution, operation: SmallOperation): E
   }
 }
 
-/** Looks at all that the operation needs. Only what it gives stages changes, and asks for no rows any more. */
+/**
+ * Reads everything that the operation needs. Only the returned function stages changes, and it requests no more rows.
+ */
 export function* prepare(execution: Execution, operation: Operation): Steps<Staging> {
   if (isSmall(operation)) return () => executeSmall(execution, operation);
   switch (operation.kind) {
@@ -173,7 +175,7 @@ function compact(execution: Execution, compactedRevision: number): Result {
   return { kind: "compacted", compactedRevision };
 }
 
-/** A lease's id: the place of its command in the log, and its own in the command. Never used twice, and never 0. */
+/** A lease id combines its command's log index with its position in the command. It is never reused and never 0. */
 function firstLeaseId({ index }: Execution): number {
   return index * operationsMax;
 }
@@ -219,7 +221,7 @@ interface LeasedPut {
   readonly leaseId: number;
 }
 
-/** Why these keys cannot be put with their leases, together; null when they can. */
+/** Returns why these keys cannot all be attached to their leases; null if they can. */
 function leaseRefusal({ batch, limits }: Execution, puts: readonly LeasedPut[]): Refusal | null {
   const added = new Map<number, { keys: number; bytes: number }>();
   for (const { key, value, leaseId } of puts) {

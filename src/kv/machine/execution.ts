@@ -1,6 +1,6 @@
 /**
  * @module
- * What commands are executed with, and what comes of them.
+ * The context in which commands execute, and their outcome.
  */
 
 import type { ClusterTime } from "../../raft/types.ts";
@@ -13,37 +13,37 @@ import type { ResultCodec } from "./idempotency.ts";
 import type { StagedBatch } from "./staged-batch.ts";
 import type { WriteSessions } from "./write-session.ts";
 
-/** What commands are executed with. One a batch; what belongs to an entry moves on with it. */
+/** The context of one batch. The mutable fields advance with each entry. */
 export interface Execution {
   readonly batch: StagedBatch;
   readonly writeSessions: WriteSessions;
   readonly settings: SettingTable;
   readonly codec: ResultCodec;
   readonly limits: MachineLimits;
-  /** Keys that are looked at or changed between two rests. */
+  /** The number of keys read or changed between two yields. */
   readonly itemsPerStep: number;
-  /** Of the entry. */
+  /** The log index of the current entry. */
   index: number;
   time: ClusterTime;
-  /** Of the first entry of its term. */
+  /** The cluster time of the first entry in the current entry's term. */
   termStartTime: ClusterTime;
   /** The token that owns the leases which the command grants; undefined when they get no owner. */
   leaseOwner: Principal | undefined;
-  /** The revision that the command takes if it changes keys. */
+  /** The revision that the command gets if it changes keys. */
   revision: number;
   compactedRevision: number;
 }
 
 export interface ExecutionOutcome {
   readonly result: Result;
-  /** Whether it takes the revision. */
+  /** Whether the command changed keys, and so uses up the revision. */
   readonly changed: boolean;
 }
 
-/** Makes the changes of a command that has been looked at: at once, or in steps. */
+/** Stages the changes of a prepared command, at once or in steps. */
 export type Staging = () => ExecutionOutcome | Steps<ExecutionOutcome>;
 
-/** Makes them to the end. */
+/** Runs a `Staging` to completion. */
 export function* staged(staging: Staging): Steps<ExecutionOutcome> {
   const made = staging();
   return "result" in made ? made : yield* made;
@@ -53,7 +53,7 @@ export function unchanged(result: Result): Staging {
   return () => ({ result, changed: false });
 }
 
-/** Whether so many changes have been staged since the last rest that it is time for one. */
+/** Whether enough changes were staged since the last yield to yield again. */
 export function isRest(ordinal: number, itemsPerStep: number): boolean {
   return ordinal > 0 && ordinal % itemsPerStep === 0;
 }

@@ -1,14 +1,14 @@
 /**
  * @module
- * Sessions: what became of commands that had an idempotency key, so that the same command sent again is answered
- * and not executed (§8, dissertation §6.3).
+ * Idempotency records: the saved results of commands with an idempotency key, so that a retry gets the same response
+ * and is not executed again (§8, dissertation §6.3).
  *
- * A session's row: crc-32 of its key and of all that follows (4 bytes); version of the format (1); hash of the
- * request (16); its number (8); the store's revision after the command (8); the result in the codec's bytes. The
- * queue has a row for each number: crc-32 as before (4), cluster time of the command (8), the idempotency key.
+ * Record layout: crc-32 of the row key and of all that follows (4 bytes); format version (1); request hash (16); record
+ * number (8); the store's revision after the command (8); the encoded result. The expiry queue has one row per record
+ * number: crc-32 as before (4), cluster time of the command (8), idempotency key.
  *
- * Sessions go in the order of their numbers, once they are old enough, a few with each new one: when they go is the
- * log's doing alone. When they take all bytes that they may, new ones are refused and none goes early.
+ * Each new record removes a few that are old enough, in order of their numbers, so expiry depends only on the log. At
+ * the size limit, new records are rejected and none expires early.
  */
 
 import type { Idempotency } from "../command.ts";
@@ -18,18 +18,18 @@ import { compareBytes, readWhole, sessionKey, sessionQueueKey, viewOf, writeWhol
 import { type Crc32, RecordFormatError } from "../rows/record.ts";
 import type { StagedRows } from "../rows/staged-rows.ts";
 
-/** Turns the wire form of results into bytes and back; the same bytes on every node. */
+/** Encodes and decodes the wire form of results. Must produce the same bytes on every node. */
 export interface ResultCodec {
   encode(value: unknown): Uint8Array;
   decode(bytes: Uint8Array): unknown;
 }
 
 export interface SessionCounters {
-  /** The oldest number that stands. */
+  /** The number of the oldest record. */
   readonly sessionsFrom: number;
-  /** The number of the next one. */
+  /** The number of the next record. */
   readonly sessionsEnd: number;
-  /** Bytes of all rows of sessions and of their queue. */
+  /** The size of all record rows and queue rows. */
   readonly sessionBytes: number;
 }
 
@@ -38,11 +38,11 @@ export interface Remembered {
   readonly revision: number;
 }
 
-/** What remembers the outcomes of commands that may come again. */
+/** Saves the results of commands that may be retried. */
 export interface Memory<Repeatable extends Idempotency> {
-  /** What the command was first answered with, or why it is not executed; undefined when it is to be. */
+  /** The command's first result, or why it must not run; undefined if it should run. */
   find(command: Repeatable, time: number): Remembered | "mismatch" | "forgotten" | undefined;
-  /** Whether the outcome of this command, which is surely executed now, can be remembered. */
+  /** Whether there is capacity for this command's result. Called only for a command that is about to run. */
   admit(command: Repeatable, time: number): boolean;
   remember(command: Repeatable, executed: Remembered, time: number): void;
 }
@@ -50,7 +50,7 @@ export interface Memory<Repeatable extends Idempotency> {
 const formatVersion = 1;
 const headerBytes = 5 + requestHashBytes + 16;
 const queueHeaderBytes = 12;
-/** That many old ones go with a new one; more only when there is no room otherwise. */
+/** Old records removed per new one. More are removed only if there is no capacity otherwise. */
 const expiredPerCommand = 4;
 const expiredPerCommandMax = 64;
 
@@ -81,20 +81,20 @@ export class SessionTable implements Memory<Idempotency> {
     return { sessionsFrom: this.#from, sessionsEnd: this.#end, sessionBytes: this.#bytes };
   }
 
-  /** What the key was first answered with; "mismatch" when that was another request. */
+  /** The first result for this key; "mismatch" if the key was used for another request. */
   find({ key, requestHash }: Idempotency): Remembered | "mismatch" | undefined {
     const rowKey = sessionKey(key);
     const row = this.#rows.get(rowKey);
     if (row === undefined) return undefined;
     const view = this.#verified(rowKey, row, headerBytes);
-    if (row[4] !== formatVersion) throw new RecordFormatError(`a session of format ${row[4] ?? 0}`);
+    if (row[4] !== formatVersion) throw new RecordFormatError(`an idempotency record of format ${row[4] ?? 0}`);
     if (compareBytes(row.subarray(5, 5 + requestHashBytes), requestHash) !== 0) return "mismatch";
     const wire = this.#codec.decode(row.subarray(headerBytes));
-    if (!Array.isArray(wire)) throw new RecordFormatError("a session without a result");
+    if (!Array.isArray(wire)) throw new RecordFormatError("an idempotency record without a result");
     return { result: resultFromWire(wire), revision: readWhole(view, 13 + requestHashBytes) };
   }
 
-  /** Lets old sessions go. The last one that has room may go beyond the bound. */
+  /** Expires old records. The last record admitted may exceed the limit. */
   admit(_command: Idempotency, time: number): boolean {
     this.#expire(time);
     return this.#hasRoom();
@@ -105,12 +105,12 @@ export class SessionTable implements Memory<Idempotency> {
       if (gone >= expiredPerCommand && this.#hasRoom()) return;
       const queueKey = sessionQueueKey(this.#from);
       const queued = this.#rows.get(queueKey);
-      if (queued === undefined) throw new RecordFormatError(`session ${this.#from} is not in the queue`);
+      if (queued === undefined) throw new RecordFormatError(`idempotency record ${this.#from} is not in the queue`);
       const view = this.#verified(queueKey, queued, queueHeaderBytes);
       if (readWhole(view, 4) > time - this.#limits.sessionAgeMin) return;
       const rowKey = sessionKey(queued.subarray(queueHeaderBytes));
       const row = this.#rows.get(rowKey);
-      if (row === undefined) throw new RecordFormatError(`session ${this.#from} is not there`);
+      if (row === undefined) throw new RecordFormatError(`idempotency record ${this.#from} is not there`);
       this.#bytes -= bytesOf(rowKey, row) + bytesOf(queueKey, queued);
       this.#rows.set(rowKey, null);
       this.#rows.set(queueKey, null);
@@ -148,12 +148,12 @@ export class SessionTable implements Memory<Idempotency> {
   #verified(rowKey: Uint8Array, row: Uint8Array, bytesMin: number): DataView {
     const view = viewOf(row);
     if (row.length < bytesMin || view.getUint32(0) !== this.#crc32(row.subarray(4), this.#crc32(rowKey)))
-      throw new RecordFormatError("the checksum of a session is wrong");
+      throw new RecordFormatError("the checksum of an idempotency record is wrong");
     return view;
   }
 }
 
-/** What is remembered. Only transactions answer with what others have written; every other result is small. */
+/** Encodes a result for saving. Only transactions return stored data; every other result is small. */
 export function keptResult(result: Result, codec: ResultCodec, bytesMax: number): Uint8Array {
   const bytes = codec.encode(resultToWire(result));
   if (result.kind !== "txn" || bytes.length <= bytesMax) return bytes;

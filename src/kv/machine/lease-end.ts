@@ -1,6 +1,6 @@
 /**
  * @module
- * The end of leases: by a client, or because their time is up. Their keys go with them.
+ * Revokes or expires leases, and deletes their keys.
  */
 
 import type { DueLease, Operation } from "../command.ts";
@@ -28,7 +28,7 @@ export function* prepareLeaseEnd(
   return stagingOf(execution, [{ leaseId, lease, keys: yield* leases.keysOf(leaseId, lease) }]);
 }
 
-/** Those that are due, one after the other, as far as one command may go. */
+/** Expires the leases that are due, in order, up to the limits of one command. */
 export function* prepareLeaseEnds(execution: Execution, due: readonly DueLease[]): Steps<Staging> {
   const { batch, limits, itemsPerStep } = execution;
   const endings = new Map<number, Ending>();

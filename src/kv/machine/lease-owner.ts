@@ -9,7 +9,7 @@
 import type { Rights } from "../permission.ts";
 import { isInRange, rangeOfPrefix } from "../transaction.ts";
 
-/** The cluster level from which new leases record an owner. */
+/** The first cluster version in which new leases record an owner. */
 export const leaseOwnerLevel = 5;
 
 /** Undefined for a token that may write every key: such an owner would restrict nothing. */

@@ -1,14 +1,14 @@
 /**
  * @module
- * Leases: rows that end together, with the keys attached to them, when nobody keeps them alive.
+ * Leases, which expire together with their attached keys unless they are kept alive.
  *
- * A lease's row: crc-32 of its key and of all that follows (4 bytes); version of the format (1); 1 when it is
- * implicit, else 0 (1); time to live in ms (8); cluster time of its last renewal (8); how often it was renewed (8);
- * keys attached (8); bytes of these keys and their records (8). Format 2, from level 5 on, adds the owner
- * (`lease-owner.ts`). A lease without an owner has format 1.
+ * Row layout: crc-32 of the row key and of all that follows (4 bytes); format version (1); 1 if implicit, else 0 (1);
+ * time to live in ms (8); cluster time of the last renewal (8); renewal count (8); number of attached keys (8); bytes
+ * of those keys and their records (8). Format 2, since cluster version 5, adds the owner (`lease-owner.ts`). A lease
+ * without an owner has format 1.
  *
- * Time is the entries' stamps alone. A lease may end once its time to live has passed, both since it was renewed and since
- * the present term began. A new leader cannot know how long the old one has kept clients waiting.
+ * The only clock is the entries' timestamps. A lease may expire once its time to live has passed both since its last
+ * renewal and since the current term started, because a new leader cannot know how long clients were unable to renew.
  */
 
 import { allocate } from "../rows/bytes.ts";
@@ -35,7 +35,7 @@ import type { Lease } from "../state-view.ts";
 
 export interface LeaseRecord {
   readonly ttlMs: number;
-  /** Granted with a put, for its key alone: it goes with that key. */
+  /** Granted by a put for that one key, and removed with the key. */
   readonly implicit: boolean;
   /** Cluster time in ms. */
   readonly renewedTime: number;
@@ -83,28 +83,28 @@ export function decodeLease(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): 
   return isOwned ? { ...lease, owner: row.subarray(rowBytes) } : lease;
 }
 
-/** Cluster time from which the lease may end, in a term that began at `termStartTime`. */
+/** The cluster time from which the lease may expire, in a term that started at `termStartTime`. */
 export function dueTimeOf({ renewedTime, ttlMs }: LeaseRecord, termStartTime: number): number {
   return Math.max(renewedTime, termStartTime) + ttlMs;
 }
 
-/** As readers are shown it. */
+/** Converts a lease record to the form that readers get. */
 export function leaseOf(leaseId: number, lease: LeaseRecord, termStartTime: number): Lease {
   const { ttlMs, renewal, keys, implicit } = lease;
   return { leaseId, ttlMs, dueTime: dueTimeOf(lease, termStartTime), renewal, keys, implicit };
 }
 
-/** The leases as the commands of a batch so far have left them. */
+/** The leases, including the changes that the current batch has staged. */
 export class LeaseTable {
   readonly #rows: StagedRows;
   readonly #crc32: Crc32;
-  /** Implicit leases that the present command has taken the last key from. */
+  /** Implicit leases whose last key the current command has detached. */
   readonly #emptied: number[] = [];
-  /** What the batch has attached to leases and detached from them, by the names of the rows. */
+  /** The attachment rows that the batch has changed, by lease id and row key. */
   readonly #changed = new Map<number, Map<string, RowChange>>();
-  /** How many there are. */
+  /** The number of leases. */
   count: number;
-  /** The earliest time at which a lease that the batch has granted or renewed can end. */
+  /** The earliest time at which a lease that the batch has granted or renewed can expire. */
   earliestDue: number = Number.POSITIVE_INFINITY;
 
   constructor(rows: StagedRows, crc32: Crc32, count: number) {
@@ -135,14 +135,14 @@ export class LeaseTable {
     this.#setDue(leaseId, time + lease.ttlMs);
   }
 
-  /** The lease must be there. */
+  /** The lease must exist. */
   attach(leaseId: number, key: Uint8Array, bytes: number): void {
     const lease = this.#present(leaseId);
     this.#change(leaseId, { key: attachmentKey(leaseId, key), value: attached });
     this.#set(leaseId, { ...lease, keys: lease.keys + 1, bytes: lease.bytes + bytes });
   }
 
-  /** A key of the lease was put again, and takes so many bytes more. */
+  /** Adds `bytes` to the lease's size after one of its keys was overwritten. */
   resize(leaseId: number, bytes: number): void {
     const lease = this.#present(leaseId);
     this.#set(leaseId, { ...lease, bytes: lease.bytes + bytes });
@@ -155,12 +155,12 @@ export class LeaseTable {
     if (lease.implicit && lease.keys === 1) this.#emptied.push(leaseId);
   }
 
-  /** The key goes with its lease, which this command removes. */
+  /** Deletes only the attachment row, for a lease that this command removes. */
   forget(leaseId: number, key: Uint8Array): void {
     this.#rows.set(attachmentKey(leaseId, key), null);
   }
 
-  /** After each command: an implicit lease whose key is gone goes too, unless the command has given it another. */
+  /** Called after each command. Removes implicit leases that have lost their key and not gained another. */
   settle(): void {
     for (let leaseId = this.#emptied.pop(); leaseId !== undefined; leaseId = this.#emptied.pop()) {
       const lease = this.get(leaseId);
@@ -168,14 +168,14 @@ export class LeaseTable {
     }
   }
 
-  /** No key may be attached any more. */
+  /** The lease must have no attached keys left. */
   remove(leaseId: number, lease: LeaseRecord): void {
     this.count--;
     this.#rows.set(leaseKey(leaseId), null);
     this.#rows.set(dueKey(lease.renewedTime + lease.ttlMs, leaseId), null);
   }
 
-  /** All keys of the lease, in order. Throws `RecordFormatError` when some are lost. */
+  /** All keys of the lease, in order. Throws `RecordFormatError` if some are missing. */
   *keysOf(leaseId: number, lease: LeaseRecord): Steps<Uint8Array[]> {
     const keys = yield* whenRead(() =>
       Array.from(this.#attachments(leaseId, attachmentScan(leaseId)), ({ key }) => keyOfAttachment(key)),
@@ -185,7 +185,7 @@ export class LeaseTable {
     return keys;
   }
 
-  /** Whether a key in one of the ranges is attached to the lease. Costs the same however many others are. */
+  /** Whether the lease has a key in one of the ranges. The cost does not depend on its other keys. */
   *holdsKeyIn(leaseId: number, ranges: readonly KeyRange[]): Steps<boolean> {
     for (const { from, to } of ranges) {
       const scan = attachmentScanWithin(leaseId, from, to);
@@ -195,7 +195,7 @@ export class LeaseTable {
     return false;
   }
 
-  /** Throws `RowsMissingError` where rows have not been read. */
+  /** Throws `RowsMissingError` on reaching rows that are not loaded. */
   #attachments(leaseId: number, scan: Scan): Iterable<Row> {
     const rows = this.#rows.unchangedRows(scan);
     const changes = this.#changed.get(leaseId);
@@ -225,7 +225,7 @@ export class LeaseTable {
   }
 }
 
-/** Looks again each time that rows which were missing have been read. */
+/** Retries `read` each time the missing rows have been loaded. */
 function* whenRead<Found>(look: () => Found): Steps<Found> {
   for (;;) {
     try {

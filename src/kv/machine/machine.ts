@@ -1,11 +1,10 @@
 /**
  * @module
- * The state machine: what committed entries make of the state (Figure 2, "apply log[lastApplied] to state
- * machine").
+ * The state machine: applies committed entries to the state (Figure 2, "apply log[lastApplied] to state machine").
  *
- * Deterministic: it reads no clock and no randomness; what depends on time is the entry's stamp. The same
- * entries give the same current records, revisions and hash, however they are cut into batches. (The chunks of
- * history are cut where batches are, so their rows differ from node to node; the changes in them do not.)
+ * It is deterministic: it reads no clock and no randomness, and uses the entry's timestamp as the time. The same
+ * entries produce the same current records, revisions and hash, however they are batched. (History chunks end at batch
+ * boundaries, so their rows differ between nodes, but the changes in them do not.)
  */
 
 import type { ClusterTime, LogIndex, Term } from "../../raft/types.ts";
@@ -34,17 +33,17 @@ interface EntryStamp {
   readonly time: ClusterTime;
 }
 
-/** A committed entry as the machine takes it; its index is implied by its place. */
+/** A committed entry as input to the machine. Its position in the batch implies its index. */
 export type MachineEntry = EntryStamp &
-  /** `level` is the cluster's at this entry; default 1. */
+  /** `clusterVersion` is the one in effect at this entry; default 1. */
   (
     | { readonly kind: "command"; readonly command: Command; readonly level?: number }
     | { readonly kind: "noop" }
-    /** `configuration` is the whole configuration after the change, in bytes that the machine does not read. */
+    /** `configuration` is the complete configuration after the change, as opaque bytes. */
     | { readonly kind: "configuration"; readonly configuration: Uint8Array }
   );
 
-/** What became of a command of this process. `revision` is the store's after it, the first time it was executed. */
+/** The result of a command that this process proposed. `revision` is the store's revision after its first execution. */
 export interface OwnResult {
   readonly sequence: number;
   readonly revision: number;
@@ -60,51 +59,52 @@ export interface StateMark {
   readonly stateHash: number;
 }
 
-/** Cluster time between two marks while entries come in. */
+/** The cluster time between two checkpoints while entries keep arriving. */
 export const markPeriodMs = 10_000;
 
-/** Whether the state is marked after an entry with the stamp `time` that follows one with the stamp `previous`. */
+/** Whether a checkpoint follows an entry with the timestamp `time`, given the previous entry's timestamp. */
 export function isMarked(previous: ClusterTime, time: ClusterTime): boolean {
   return Math.floor(time / markPeriodMs) > Math.floor(previous / markPeriodMs);
 }
 
 export interface AppliedBatch {
-  /** To be written together; no key twice. */
+  /** Must be written atomically. No key appears twice. */
   readonly rows: RowChanges;
   readonly meta: StateMeta;
   readonly results: readonly OwnResult[];
-  /** The earliest cluster time at which a lease that it has granted or renewed can end; Infinity when none. */
+  /** The earliest cluster time at which a lease granted or renewed in the batch can expire; Infinity if none. */
   readonly earliestDue: number;
-  /** Of those of its entries that are marked, in order. */
+  /** The state hash checkpoints within the batch, in order. */
   readonly marks: readonly StateMark[];
-  /** Null when they are as before. */
+  /** Null if the batch did not touch them. */
   readonly writeSessions: Readonly<WriteSessionCounters> | null;
-  /** In order. */
+  /** The metadata changes, in order. */
   readonly settings: readonly ChangedSetting[];
 }
 
 export interface BatchOptions {
-  /** Results are given for commands of this process only. */
+  /** Results are returned only for this process's commands. */
   readonly origin: number;
   readonly crc32: Crc32;
   readonly codec: ResultCodec;
   readonly limits: MachineLimits;
-  /** What has been read in order since the last batch was written. */
+  /** The scans loaded since the last batch was written. */
   readonly readAhead: ReadAhead;
-  /** A batch ends after the entry that brings it to so many changes of keys. */
+  /** A batch ends after the entry that brings it to this many key changes. */
   readonly changesMax: number;
-  /** What of a large command is done before it rests. */
+  /** The number of keys that a large command processes between two yields. */
   readonly itemsPerStep: number;
-  /** What of the history goes with this batch. */
+  /** The history to delete with this batch. */
   readonly trim: Trim | null;
 }
 
 /**
- * Executes `entries`, the first of which has index `before.appliedIndex + 1`. It executes at least that one, and goes on
- * while the batch has room and the needed rows have been read. `meta.appliedIndex` says how far it came.
+ * Executes `entries`, the first of which has index `before.appliedIndex + 1`. It always executes the first, and
+ * continues while the batch has capacity and the needed rows are loaded. `meta.appliedIndex` is the last entry
+ * executed.
  *
- * It asks for rows for the first one alone. Until it is done, nothing else may be written. Throws `RecordFormatError` on a
- * damaged row.
+ * It requests rows only for the first entry. Nothing else may be written until it finishes. Throws `RecordFormatError`
+ * on a damaged row.
  */
 export function* applyBatch(
   before: StateMeta,
@@ -172,13 +172,13 @@ export function* applyBatch(
   return { rows, meta, results, earliestDue, marks, writeSessions: writeSessionCounters, settings: settings.changes };
 }
 
-/** Most commands are small, and made without a generator of their own. Null for the others. */
+/** Executes a small command, as most are, without creating a generator. Returns null for other commands. */
 function executedAtOnce(execution: Execution, { principal, idempotency, operation }: Command): Remembered | null {
   if (principal !== undefined || idempotency !== undefined || !isSmall(operation)) return null;
   return concluded(execution, executeSmall(execution, operation));
 }
 
-/** Null when rows are missing: then the batch ends before this entry. */
+/** Returns null if rows are missing. The batch then ends before this entry. */
 function* executedUnlessMissing(
   execution: Execution,
   sessions: SessionTable,
@@ -193,7 +193,7 @@ function* executedUnlessMissing(
   }
 }
 
-/** Gives the result, and the store's revision after it: of a command that is known already, as they were. */
+/** Returns the result and the store's revision after it. A repeated command gets those of its first execution. */
 function* executeCommand(execution: Execution, sessions: SessionTable, command: Command): Steps<Remembered> {
   const { idempotency } = command;
   if (idempotency === undefined) return yield* executeJudged(execution, command);
@@ -210,8 +210,8 @@ function* executeJudged(execution: Execution, { principal, operation }: Command)
 }
 
 /**
- * What was executed before is answered as it was then, whatever became of the token and its rights since. A refusal would say
- * that the command was not applied.
+ * A repeated command gets its original result, even if its token or permissions have changed since. A rejection would
+ * wrongly report that the command was not applied.
  */
 function* executeOnce<Repeatable extends Idempotency>(
   execution: Execution,
@@ -239,7 +239,7 @@ function concluded(execution: Execution, { result, changed }: ExecutionOutcome):
   return { result, revision: execution.revision - 1 };
 }
 
-/** The configuration's row: crc-32 of the bytes that follow. */
+/** Encodes the configuration's row: a crc-32 of the bytes, then the bytes. */
 export function configurationRow(configuration: Uint8Array, crc32: Crc32): RowChange {
   const value = new Uint8Array(4 + configuration.length);
   value.set(configuration, 4);

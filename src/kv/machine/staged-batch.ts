@@ -1,6 +1,6 @@
 /**
  * @module
- * A batch while it is made: what the commands of one batch see of each other, and the rows that come out of it.
+ * A batch under construction: lets its commands see each other's changes, and produces the rows to write.
  */
 
 import { type Change, changeBytes, chunkBytesTarget, encodeChunk } from "../rows/history.ts";
@@ -31,7 +31,7 @@ import { changesWithin, StagedRows } from "../rows/staged-rows.ts";
 import { LeaseTable } from "./lease.ts";
 import type { Trim } from "./trim.ts";
 
-/** A key that the batch has looked at. */
+/** A key that the batch has read. */
 interface Staged {
   readonly key: Uint8Array;
   readonly rowKey: Uint8Array;
@@ -49,7 +49,7 @@ export interface BatchSource {
 
 export class StagedBatch {
   readonly leases: LeaseTable;
-  /** What the batch does to rows beside the users' keys. */
+  /** The batch's changes to rows other than user keys. */
   readonly rows: StagedRows;
   readonly #reader: RowReader;
   readonly #readAhead: ReadAhead;
@@ -57,9 +57,9 @@ export class StagedBatch {
   readonly #changesMax: number;
   readonly #staged = new Map<string, Staged>();
   readonly #rows: RowChange[] = [];
-  /** No command follows in this batch: of the keys that are deleted from now on, the rows alone are kept. */
+  /** No further command follows in this batch, so keys deleted from now on need only their rows, not a staged entry. */
   #isLast = false;
-  /** These rows. */
+  /** The tombstone rows of the keys deleted while `#isLast` is set. */
   readonly #deleted = new PackedRows();
   #chunk: Change[] = [];
   #chunkBytes = 0;
@@ -69,7 +69,7 @@ export class StagedBatch {
   #stateHash: number;
   #changes = 0;
 
-  /** After so many changes it is given no further command. */
+  /** The batch gets no further command after `changesMax` changes. */
   constructor(before: StateMeta, { reader, readAhead, crc32 }: BatchSource, changesMax: number) {
     this.#changesMax = changesMax;
     this.#reader = reader;
@@ -82,17 +82,17 @@ export class StagedBatch {
     this.#stateHash = before.stateHash;
   }
 
-  /** Changes of keys so far. */
+  /** The number of key changes so far. */
   get changes(): number {
     return this.#changes;
   }
 
-  /** Of the state as the commands so far have left it. */
+  /** The state hash after the commands so far. */
   get stateHash(): number {
     return this.#stateHash;
   }
 
-  /** The key's record as the commands so far have left it; undefined when it is not there. */
+  /** The key's record after the commands so far; undefined if it does not exist. */
   present(key: Uint8Array): ValueRecord | undefined {
     const { record } = this.#look(key);
     return record?.kind === "value" ? record : undefined;
@@ -119,19 +119,19 @@ export class StagedBatch {
     if (oldLeaseId !== 0) this.leases.detach(oldLeaseId, key, leaseBytesOf(key, oldBytes));
   }
 
-  /** The present command, which looks at no key again, is about to make so many changes. */
+  /** Announces that the current command will make this many changes and read no more keys. */
   expect(changes: number): void {
     this.#isLast = this.#changes + changes >= this.#changesMax;
   }
 
-  /** `row` is what the key has: it is not read again. */
+  /** `row` is the key's current row, which is not read again. */
   delete(key: Uint8Array, row: Uint8Array, position: ChangePosition, time: number): void {
     this.#delete(key, row, position, time);
     const leaseId = leaseIdOfRow(row);
     if (leaseId !== 0) this.leases.detach(leaseId, key, leaseBytesOf(key, row.length));
   }
 
-  /** As `delete`, of a key whose lease is removed by the same command: what the lease counts is not kept up any more. */
+  /** Like `delete`, for a key whose lease the same command removes. The lease's counters are not updated. */
   deleteWithLease(key: Uint8Array, row: Uint8Array, position: ChangePosition, time: number): void {
     this.#delete(key, row, position, time);
     this.leases.forget(leaseIdOfRow(row), key);
@@ -143,7 +143,7 @@ export class StagedBatch {
     this.#note({ key, after: encoded.row, before: row }, { removed: hashOfRow(row), added: 0 }, position, time);
   }
 
-  /** The keys in the range that are there, in order. Throws `RowsMissingError` where their rows have not been read. */
+  /** The existing keys in the range, in order. Throws `RowsMissingError` on reaching rows that are not loaded. */
   *records(range: KeyRange, order: Order): Generator<{ readonly key: Uint8Array; readonly value: ValueRecord }> {
     const scan = currentScan(range, order);
     const changed: RowChange[] = [];
@@ -162,7 +162,7 @@ export class StagedBatch {
     this.#rows.push(row);
   }
 
-  /** Drops chunks, and what is left of keys whose deletion was in them. */
+  /** Drops history chunks, and the tombstones of the deletions in them. */
   trim(trim: Trim): void {
     for (const key of trim.chunkKeys) this.#rows.push({ key, value: null });
     this.#historyBytes -= trim.bytes;
@@ -176,13 +176,13 @@ export class StagedBatch {
     }
   }
 
-  /** The rows of the whole batch, and where the state stands after it. */
+  /** Returns all rows of the batch, and the state's meta after it. */
   finish(after: Omit<StateMeta, OwnFields>, batch: number): Finished {
     this.#closeChunk(after.time);
     for (const row of this.rows.changes()) this.#rows.push(row);
     for (const staged of this.#staged.values())
       if (staged.changed) this.#rows.push({ key: staged.rowKey, value: staged.row });
-    // Field by field: to spread the others takes longer than all the rest of a small batch.
+    // Copied field by field, because a spread takes longer than all the rest of a small batch.
     const meta: StateMeta = {
       appliedIndex: after.appliedIndex,
       appliedTerm: after.appliedTerm,
@@ -234,7 +234,7 @@ export class StagedBatch {
     staged.changed = true;
   }
 
-  /** Into history and hash; 0 stands for no record. */
+  /** Adds the change to the history and the state hash. A hash of 0 means no record. */
   #note(
     change: Change,
     hashes: { readonly removed: number; readonly added: number },
@@ -259,10 +259,10 @@ export class StagedBatch {
   }
 }
 
-/** What of the meta the staged batch knows itself. */
+/** The meta fields that the staged batch computes itself. */
 type OwnFields = "stateHash" | "batch" | "historyBytes" | "historyFrom" | "leases";
 
-/** What a key counts in its lease, by the bytes of its row. */
+/** The size that a key counts towards its lease's limit. */
 export function leaseBytesOf(key: Uint8Array, rowBytes: number): number {
   return key.length + rowBytes;
 }

@@ -1,7 +1,7 @@
 /**
  * @module
- * What a transaction finds and would change, against a state that it does not touch: the machine makes the changes
- * afterwards, all or none; a reader takes the answers.
+ * Evaluates a transaction without modifying the state, and returns its results and changes as a draft. The state
+ * machine then applies the changes atomically; a read uses only the results.
  */
 
 import type { MachineLimits } from "../limits.ts";
@@ -29,14 +29,14 @@ export interface RecordSource {
 export type DraftedChange =
   /** `ttlMs` above 0: the lease is to be granted. */
   | { readonly kind: "put"; readonly key: Uint8Array; readonly record: KeyRecord; readonly ttlMs: number }
-  /** Keys and what they have, as rows. */
+  /** The keys with their current rows. */
   | { readonly kind: "delete"; readonly rows: Iterable<Row> };
 
 export interface Draft {
   readonly kind: "draft";
   readonly succeeded: boolean;
   readonly results: readonly TransactionResult[];
-  /** In order, no key twice; none of them empty. */
+  /** In order. No key appears twice, and no change is empty. */
   readonly changes: readonly DraftedChange[];
   /** How many keys they change. */
   readonly changedKeys: number;
@@ -44,15 +44,15 @@ export interface Draft {
 
 export interface DraftOptions {
   readonly limits: MachineLimits;
-  /** The revision that its changes take. */
+  /** The revision that its changes get. */
   readonly revision: number;
-  /** Leases granted with its puts have ids from here on. */
+  /** The first id for leases that its puts grant. */
   readonly firstLeaseId: number;
-  /** Keys that are looked at between two rests. */
+  /** The number of keys read between two yields. */
   readonly itemsPerStep: number;
 }
 
-/** What a result counts beside its keys and values. */
+/** The size that a result item counts in addition to its key and value. */
 const itemOverheadBytes = 64;
 
 /** The transaction must not change a key twice (`changesKeyTwice`). */
@@ -68,7 +68,7 @@ export function* draftTransaction(
   return { kind: "draft", ...done, changes, changedKeys };
 }
 
-/** A record as listings and transactions answer it. */
+/** Converts a record to the item that listings and transactions return. */
 export function itemOf(key: Uint8Array, record: KeyRecord, values: boolean): KeyItem {
   const { value, createRevision, modRevision, version, leaseId } = record;
   return { key, value: values ? value : null, createRevision, modRevision, version, leaseId };
@@ -77,12 +77,12 @@ export function itemOf(key: Uint8Array, record: KeyRecord, values: boolean): Key
 class Drafting {
   readonly changes: DraftedChange[] = [];
   changedKeys = 0;
-  /** Set once a bound is exceeded: nothing that comes after counts. */
+  /** Set once a limit is exceeded. Everything after that is discarded. */
   tooLarge: "deletion" | "answer" | null = null;
   readonly #source: RecordSource;
   readonly #options: DraftOptions;
   readonly #drafted = new Map<string, Keyed<KeyRecord | null>>();
-  /** Nothing in them is there any more. What is deleted is put nowhere else in the transaction, so the order does not matter. */
+  /** Ranges deleted so far. A transaction never puts a key that it deletes, so the order does not matter. */
   readonly #deletedRanges: KeyRange[] = [];
   #nextLeaseId: number;
   #resultBytes = 0;
@@ -149,7 +149,7 @@ class Drafting {
     const drafted = [...this.#drafted.values()]
       .filter(({ key }) => isInRange(key, range))
       .sort((one, other) => (before(one.key, other.key) ? -1 : 1));
-    /** False when there may be no more. */
+    /** Returns false once no more items fit. */
     const take = ({ key, value }: Keyed<KeyRecord | null>): boolean => {
       const hasRoom = (): boolean => items.length < limit && this.tooLarge === null;
       if (value !== null && hasRoom()) items.push(this.#item(key, value, values));
@@ -179,7 +179,7 @@ class Drafting {
     return itemOf(key, record, values);
   }
 
-  /** What a transaction deletes it puts nowhere else: the state before it says what is there. */
+  /** A transaction never puts a key that it deletes, so the state before it has all keys to delete. */
   *#deleteRange(range: KeyRange): Steps<number> {
     const { itemsPerStep } = this.#options;
     const rows = new PackedRows();
@@ -229,7 +229,7 @@ interface Walk<Value> {
   readonly records: (range: KeyRange) => Iterable<Keyed<Value>>;
 }
 
-/** Takes the records one by one while `take` says so. When rows are missing, it goes on behind those that were there. */
+/** Visits records until `visit` returns false. If rows are missing, it resumes after the ones already visited. */
 function* each<Value>(
   { itemsPerStep, range, order, records }: Walk<Value>,
   take: (found: Keyed<Value>) => boolean,
@@ -260,7 +260,7 @@ function holds(compare: Compare, record: KeyRecord | undefined): boolean {
   return isOrdered((record?.[compare.target] ?? 0) - compare.operand, compare.operator);
 }
 
-/** `difference` is below, at or above 0 as what was found is to the operand. */
+/** `difference` is negative, 0 or positive if the stored value is below, equal to or above the operand. */
 function isOrdered(difference: number, operator: Compare["operator"]): boolean {
   switch (operator) {
     case "=":

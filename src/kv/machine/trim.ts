@@ -1,8 +1,8 @@
 /**
  * @module
- * The bounds of the history. What can be asked for is the log's doing: the leader's store proposes `compact` when the
- * history outgrows its bounds, and `compactedRevision` is the same everywhere. The chunks below it go afterwards, at
- * each copy's own pace.
+ * Limits the history. The log decides which revisions are readable: the leader's store proposes `compact` when the
+ * history exceeds its limits, so `compactedRevision` is the same everywhere. Each node then deletes the chunks below it
+ * at its own pace.
  */
 
 import { summarizeChunk } from "../rows/history.ts";
@@ -14,11 +14,11 @@ export interface HistoryLimits {
   readonly bytesMax: number;
   /** Milliseconds of cluster time. */
   readonly ageMax: number;
-  /** That many of the newest revisions do not go because of their age, only because of their bytes. */
+  /** This many of the newest revisions are exempt from the age limit, but not from the size limit. */
   readonly revisionsMin: number;
 }
 
-/** A history that is too large is cut by that share more than it has to be, so that this happens seldom. */
+/** An oversized history is compacted by this extra fraction, so that compaction is rare. */
 const slackOfBytes = 1 / 32;
 
 export const historyAgeMax: number = 60 * 60 * 1000;
@@ -30,27 +30,29 @@ export interface Trim {
   readonly bytes: number;
   /** The new `historyFrom`. */
   readonly historyFrom: number;
-  /** Keys deleted in these chunks: what is left of them goes too, unless they have changed since. */
+  /** The keys deleted in these chunks. Their tombstones are dropped too, unless the keys have changed since. */
   readonly deletions: readonly { readonly key: Uint8Array; readonly revision: number }[];
-  /** Bytes of what was in them. */
+  /** The size of the records that those deletions removed. */
   readonly deletedBytes: number;
 }
 
-/** The oldest chunk that stands, once it has been looked at. */
+/** The oldest remaining chunk. */
 export interface OldestChunk {
   /** Cluster time of the batch that wrote it, in milliseconds. */
   readonly time: number;
   readonly lastRevision: number;
 }
 
-/** Either is null when there is nothing of the kind. */
+/** Each field is null if there is nothing to drop or no chunk remains, respectively. */
 export interface TrimPlan {
   readonly trim: Trim | null;
-  /** The oldest of the chunks that stays. */
+  /** The oldest chunk that remains. */
   readonly oldest: OldestChunk | null;
 }
 
-/** Which of `chunks`, the oldest that stand, nobody can ask for any more. Throws `RecordFormatError` on a damaged one. */
+/**
+ * Selects those of `chunks`, the oldest stored, that are fully compacted. Throws `RecordFormatError` on a damaged one.
+ */
 export function planTrim(meta: StateMeta, chunks: readonly Row[], crc32: Crc32): TrimPlan {
   const chunkKeys: Uint8Array[] = [];
   const deletions: { key: Uint8Array; revision: number }[] = [];
@@ -74,14 +76,14 @@ export function planTrim(meta: StateMeta, chunks: readonly Row[], crc32: Crc32):
   return { trim: chunkKeys.length === 0 ? null : trim, oldest };
 }
 
-/** Whether the history has outgrown its bounds, when its oldest chunk is that. */
+/** Whether the history exceeds its limits, given its oldest chunk. */
 export function isHistoryTooLong(meta: StateMeta, oldest: OldestChunk, limits: HistoryLimits): boolean {
   return isTooLarge(meta, limits) || isTooOld(oldest, meta, limits);
 }
 
 /**
- * The revision to compact to so that the history is within its bounds again, as far as `chunks`, the oldest that
- * stand, reach; null when it is. Throws `RecordFormatError` on a damaged chunk.
+ * The revision to compact to so that the history is within its limits again, considering only `chunks`, the oldest
+ * stored. Null if it already is. Throws `RecordFormatError` on a damaged chunk.
  */
 export function planCompaction(
   meta: StateMeta,
@@ -105,7 +107,7 @@ function isTooLarge(meta: StateMeta, limits: HistoryLimits): boolean {
   return meta.historyBytes > limits.bytesMax;
 }
 
-/** The newest revisions do not go because of their age. */
+/** The newest revisions are exempt from the age limit. */
 function isTooOld({ time, lastRevision }: OldestChunk, meta: StateMeta, limits: HistoryLimits): boolean {
   return time < meta.time - limits.ageMax && lastRevision <= meta.revision - limits.revisionsMin;
 }

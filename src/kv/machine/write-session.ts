@@ -1,13 +1,15 @@
 /**
  * @module
- * Write sessions: a client's writes are executed once, in memory that does not grow with their number (dissertation §6.3).
+ * Write sessions: a client's writes are executed once, in memory that does not grow with their number (dissertation
+ * §6.3).
  *
- * The client numbers its writes, and says with each which answer is the oldest that it still awaits. Outcomes are kept from
- * that number on. A lower one is refused: its outcome is forgotten, so it might be a repeat. For the same reason a write of
- * an unknown session is refused. Sessions begin with a command of their own, so a forgotten one is never taken for new.
+ * The client numbers its writes, and sends with each the lowest number whose response it still awaits. Outcomes are
+ * kept from that number on. A lower number is rejected: its outcome is gone, so it might be a repeat. A write of an
+ * unknown session is rejected for the same reason. A separate command opens a session, so an expired one is never
+ * mistaken for a new one.
  *
- * A session is forgotten once it has been silent for `sessionAgeMin`. The queue has all sessions. Each new one looks at a
- * few at its front: those that are silent go, the others go to its end. So when they go is the log's doing alone.
+ * A session expires once it has been idle for `sessionAgeMin`. All sessions are in a queue. Each new session checks a
+ * few at the front: idle ones are removed, the others move to the back. So expiry depends only on the log.
  */
 
 import type { Idempotency, SessionPlace } from "../command.ts";
@@ -39,18 +41,18 @@ import {
 } from "../rows/write-session-row.ts";
 import { keptResult, type Memory, type Remembered, type ResultCodec } from "./idempotency.ts";
 
-/** Of the queue, with each new session; more only when there is no room otherwise. */
+/** Queue entries checked per new session. More are checked only if there is no capacity otherwise. */
 const lookedAtPerCommand = 4;
 const lookedAtPerCommandMax = 16;
 
-/** A session that the batch has looked at. `session` is null when it is not there. */
+/** A session that the batch has read. `session` is null if it does not exist. */
 interface Staged {
   readonly rowKey: Uint8Array;
   session: WriteSession | null;
   changed: boolean;
 }
 
-/** A write with a number in place of a key. */
+/** A write in a session, identified by its number instead of an idempotency key. */
 export type NumberedWrite = Idempotency & { readonly place: SessionPlace };
 
 export class WriteSessions implements Memory<NumberedWrite> {
@@ -59,7 +61,7 @@ export class WriteSessions implements Memory<NumberedWrite> {
   readonly #codec: ResultCodec;
   readonly #limits: MachineLimits;
   readonly #staged = new Map<string, Staged>();
-  /** Null until they are needed: most batches have no such write. */
+  /** Null until needed, since most batches have no session write. */
   #counters: WriteSessionCounters | null = null;
 
   constructor(
@@ -87,7 +89,7 @@ export class WriteSessions implements Memory<NumberedWrite> {
     return { kind: "sessionOpened", sessionId };
   }
 
-  /** Leaves no trace, unless the write is answered with what it gives. */
+  /** Changes nothing unless it returns a saved result. */
   find({ key, requestHash, place }: NumberedWrite, time: number): Remembered | "mismatch" | "forgotten" | undefined {
     const staged = this.#look(key);
     const { session } = staged;
@@ -102,7 +104,7 @@ export class WriteSessions implements Memory<NumberedWrite> {
     return { result: resultFromWire(wire), revision: outcome.revision };
   }
 
-  /** Makes room, also for this write's outcome. The last one may go beyond the bound. */
+  /** Frees space, and returns whether this write's outcome fits. The last one admitted may exceed the limit. */
   admit({ key, place }: NumberedWrite, time: number): boolean {
     const staged = this.#look(key);
     this.#move(key, staged, present(staged), place.awaited, time);
@@ -129,7 +131,9 @@ export class WriteSessions implements Memory<NumberedWrite> {
     this.#count().bytes += bytes + sessionBytesOf(session) - bytesBefore;
   }
 
-  /** Gives the batch the rows of what has changed. Called once, at its end. Null when no session was of interest. */
+  /**
+   * Stages the changed rows. Called once, at the end of the batch. Returns null if the batch did not use the counters.
+   */
   settle(): WriteSessionCounters | null {
     for (const { rowKey, session, changed } of this.#staged.values())
       if (changed) this.#rows.set(rowKey, session && encodeWriteSession(rowKey, session, this.#crc32));
@@ -139,7 +143,7 @@ export class WriteSessions implements Memory<NumberedWrite> {
     return this.#counters;
   }
 
-  /** The client awaits nothing below `awaited` any more. */
+  /** Drops the outcomes below `awaited`, which the client no longer needs. */
   #move(sessionId: Uint8Array, staged: Staged, session: WriteSession, awaited: number, time: number): void {
     staged.changed = true;
     session.time = time;
@@ -162,7 +166,7 @@ export class WriteSessions implements Memory<NumberedWrite> {
     return row;
   }
 
-  /** Looks at so many sessions at the front of the queue, and at none twice. */
+  /** Checks up to `checkedMax` sessions at the front of the queue, each at most once. */
   #forgetSilent(time: number, lookedAtMax: number): void {
     const counters = this.#count();
     const end = Math.min(counters.queueEnd, counters.queueFrom + lookedAtMax);
@@ -210,7 +214,7 @@ export class WriteSessions implements Memory<NumberedWrite> {
   }
 }
 
-/** How many sessions there are, and what they take. */
+/** Reads the number and total size of the sessions. */
 export function readCounters(rows: RowReader, crc32: Crc32): WriteSessionCounters {
   const row = rows.get(writeSessionCountersKey);
   return row === undefined

@@ -3,7 +3,7 @@
  * Byte strings: how to recognize and how to allocate them.
  */
 
-/** Whether it is a `Uint8Array`, of this realm or another: test runners may give a program globals of its own. */
+/** Whether the value is a `Uint8Array` of any realm. Test runners may give a program its own globals. */
 export function isBytes(value: unknown): value is Uint8Array {
   return ArrayBuffer.isView(value) && (value as Partial<Uint8Array>)[Symbol.toStringTag] === "Uint8Array";
 }
@@ -12,13 +12,16 @@ export function isBytes(value: unknown): value is Uint8Array {
 // So a 300-byte row with its own buffer costs the garbage collector more than all other work on it.
 
 const blockBytes = 65_536;
-/** What is larger gets a buffer of its own, so that it keeps no block alive. */
+/** A larger allocation gets its own buffer, so that it keeps no block alive. */
 const pieceBytesMax = 8_192;
 
 let block = new ArrayBuffer(blockBytes);
 let used = 0;
 
-/** That many bytes, all zero, that nobody else has. They keep their whole block alive: for what is soon let go. */
+/**
+ * Returns zeroed bytes that no other caller gets. They keep their entire block alive, so use them only for short-lived
+ * data.
+ */
 export function allocate(bytes: number): Uint8Array {
   if (bytes > pieceBytesMax) return new Uint8Array(bytes);
   if (used + bytes > blockBytes) {

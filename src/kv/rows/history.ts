@@ -1,17 +1,15 @@
 /**
  * @module
- * The history: every change in order of revisions, in chunks of one or many, each change with the record that it
- * made and the record that it replaced.
+ * The history: all changes in revision order, stored in chunks. Each change has the new record and the one it replaced.
  *
- * Because a change holds both, the current rows and the remaining chunks answer every question about revisions from
- * `historyFrom` on. A key's record at revision q is the one that its first change above q replaced, or else its current
- * record. A watcher from q sees the changes above q. So a chunk is dropped by deleting one row, and nothing has to be saved
- * from it first.
+ * Because a change holds both, the current rows and the remaining chunks can serve every read from `historyFrom` on. A
+ * key's record at revision q is the one that its first change above q replaced, or else its current record. A watcher
+ * from q sees the changes above q. So dropping a chunk only deletes one row, and nothing must be saved from it first.
  *
- * A chunk: crc-32 of its row's key and of all that follows; version of the format (1 byte); count of changes (4),
- * and how many of them are deletions (4); cluster time of the batch (8); revision of the last change (8); then each
- * change: lengths of key, of the record after and of the one before (4 each), and these three. Its row's key has
- * the position of the first change.
+ * Chunk layout: crc-32 of the row key and of all that follows (4 bytes); format version (1); number of changes (4);
+ * number of deletions among them (4); cluster time of the batch (8); revision of the last change (8). Then, per change:
+ * the lengths of key, new record and old record (4 each), followed by those three. The row key holds the position of
+ * the first change.
  */
 
 import { allocate } from "./bytes.ts";
@@ -25,7 +23,7 @@ import {
   RecordFormatError,
 } from "./record.ts";
 
-/** One key's change, as rows: `before` is null when nothing was known of the key. */
+/** One key's change, as encoded rows. `before` is null if the key had no row. */
 export interface Change {
   readonly key: Uint8Array;
   readonly after: Uint8Array;
@@ -39,7 +37,7 @@ export interface DecodedChange extends ChangePosition {
   readonly before: CurrentRecord | null;
 }
 
-/** What dropping a chunk has to know of it. */
+/** The facts needed to drop a chunk. */
 export interface ChunkSummary {
   /** Cluster time of the batch that wrote it, in milliseconds. */
   readonly time: number;
@@ -108,14 +106,14 @@ export function decodeChunk(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): 
   return { time: wholeAt(row, 13), changes };
 }
 
-/** Throws `RecordFormatError` unless the chunk as a whole is what was written. */
+/** Throws `RecordFormatError` unless the chunk's checksum and format version are valid. */
 export function verifyChunk(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): void {
   if (row.length < chunkHeaderBytes || uint32At(row, 0) !== crc32(row.subarray(4), crc32(rowKey)))
     throw new RecordFormatError("the checksum of a chunk of history is wrong");
   if (row[4] !== formatVersion) throw new RecordFormatError(`a chunk of format ${row[4] ?? 0}`);
 }
 
-/** A change as it lies in a verified chunk: its records are still rows. */
+/** A change in a verified chunk, with its records still encoded. */
 export interface StoredChange extends Change, ChangePosition {}
 
 /** The changes of a verified chunk, in order. Bytes in them are views of `row`. */
@@ -151,7 +149,7 @@ export function lastRevisionOfChunk(row: Uint8Array): number {
   return wholeAt(row, 21);
 }
 
-/** Verifies the chunk as a whole, and looks at its changes only when some are deletions. Throws `RecordFormatError`. */
+/** Verifies the chunk, and reads its changes only if some are deletions. Throws `RecordFormatError`. */
 export function summarizeChunk(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): ChunkSummary {
   verifyChunk(rowKey, row, crc32);
   const deletions: { key: Uint8Array; revision: number }[] = [];

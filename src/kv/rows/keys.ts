@@ -1,27 +1,27 @@
 /**
  * @module
- * The keys of the rows that the state is stored in: one prefix byte, then what orders the rows of that kind.
+ * The row keys of the state: one prefix byte, followed by the sort key for that kind of row.
  *
- * | prefix | then | row |
+ * | prefix | followed by | row |
  * |---|---|---|
- * | `a` | lease (8 bytes), the user's key | that the key is attached to the lease (empty) |
+ * | `a` | lease id (8 bytes), user key | attaches the key to the lease (empty) |
  * | `c` | – | the configuration as of `appliedIndex` |
- * | `d` | cluster time (8), lease (8) | that the lease is due then, unless a later term gives it more (empty) |
- * | `h` | first revision (8 bytes), place in its command (4) | a chunk of history (`history.ts`) |
- * | `k` | the user's key | its current record, or what is left of a deleted one (`record.ts`) |
- * | `l` | lease (8 bytes) | the lease (`lease.ts`) |
- * | `m` | – | where the state stands (`meta.ts`) |
- * | `n` | number of the batch (8 bytes) | that this batch is there (`meta.ts`) |
- * | `o` | kind of a setting (1) | names of all settings of the kind (`setting.ts`) |
- * | `p` | kind of a setting (1), its name | the setting |
- * | `q` | number of the session (8 bytes) | whose session it is, the oldest first (`session.ts`) |
- * | `s` | an idempotency key | its session: what became of the command that had it (`session.ts`) |
- * | `v` | – | how many write sessions there are, and what they take (`write-session-row.ts`) |
- * | `w` | id of a write session (16 bytes) | where the session stands |
- * | `x` | the same id, number of a write (8) | what became of that write |
- * | `y` | a number (8) | whose turn it is to be looked at, and forgotten if it is silent (`write-session.ts`) |
+ * | `d` | cluster time (8), lease id (8) | the lease's expiry time, unless a later term extends it (empty) |
+ * | `h` | first revision (8), position in its command (4) | a history chunk (`history.ts`) |
+ * | `k` | user key | its current record or tombstone (`record.ts`) |
+ * | `l` | lease id (8) | the lease (`lease.ts`) |
+ * | `m` | – | the state's progress and counters (`meta.ts`) |
+ * | `n` | batch number (8) | proves that the batch was written (`meta.ts`) |
+ * | `o` | metadata space (1) | the names of all items in the space (`metadata.ts`) |
+ * | `p` | metadata space (1), name | the metadata item |
+ * | `q` | record number (8) | the expiry queue of idempotency records (`idempotency.ts`) |
+ * | `s` | idempotency key | its idempotency record (`idempotency.ts`) |
+ * | `v` | – | the number and size of write sessions (`write-session-row.ts`) |
+ * | `w` | write session id (16) | the session's state |
+ * | `x` | write session id (16), write number (8) | the result of that write |
+ * | `y` | queue number (8) | the expiry queue of write sessions (`write-session.ts`) |
  *
- * Numbers are big-endian, so that bytewise order is theirs.
+ * Numbers are big-endian, so that byte order is numeric order.
  */
 
 import { allocate } from "./bytes.ts";
@@ -50,13 +50,13 @@ export const metaKey: Uint8Array = Uint8Array.of(rowPrefixes.meta);
 export const configurationKey: Uint8Array = Uint8Array.of(rowPrefixes.configuration);
 export const writeSessionCountersKey: Uint8Array = Uint8Array.of(rowPrefixes.writeSessionCounters);
 
-/** Where a change stands in the history: its revision, and its place in the command, from 0. */
+/** A change's position in the history: its revision, and its index in the command, from 0. */
 export interface ChangePosition {
   readonly revision: number;
   readonly ordinal: number;
 }
 
-/** The end of a revision: what comes after it is of later commands. */
+/** The position after all changes of a revision. */
 export function afterRevision(revision: number): ChangePosition {
   return { revision, ordinal: 2 ** 32 - 1 };
 }
@@ -135,17 +135,17 @@ export function writeOutcomeKey(sessionId: Uint8Array, number: number): Uint8Arr
   return row;
 }
 
-/** What the documents are of. Each kind has bounds of its own, so that none takes another's room. */
+/** The kinds of metadata. Each has its own limits, so that one cannot use up another's capacity. */
 export const settingSpaces = ["tokens", "caches"] as const;
 export type SettingSpace = (typeof settingSpaces)[number];
 
 export interface SettingId {
   readonly space: SettingSpace;
-  /** 1 to `settingNameBytesMax` bytes. */
+  /** 1 to `metadataNameBytesMax` bytes. */
   readonly name: Uint8Array;
 }
 
-/** How the kinds of settings stand in rows and commands; 0 is none. */
+/** The codes of the metadata spaces in rows and commands. 0 is unused. */
 export const settingSpaceCodes: Readonly<Record<SettingSpace, number>> = { tokens: 1, caches: 2 };
 
 export function settingNamesKey(space: SettingSpace): Uint8Array {
@@ -173,7 +173,7 @@ export function dueOfKey(row: Uint8Array): { readonly time: number; readonly lea
   return { time: wholeAt(row, 1), leaseId: wholeAt(row, 9) };
 }
 
-/** `key` may be empty: below the first key of the lease. */
+/** `key` may be empty, which sorts before the lease's first key. */
 export function attachmentKey(leaseId: number, key: Uint8Array): Uint8Array {
   const row = allocate(9 + key.length);
   row[0] = rowPrefixes.attachment;
@@ -187,7 +187,7 @@ export function keyOfAttachment(row: Uint8Array): Uint8Array {
   return row.subarray(9);
 }
 
-/** The rows of all keys in the range, those of deleted ones included. */
+/** The rows of all keys in the range, including tombstones. */
 export function currentScan({ from, to }: KeyRange, order: Order): Scan {
   return { from: currentKey(from), to: to === null ? rangeOf(rowPrefixes.current).to : currentKey(to), order };
 }
@@ -198,13 +198,13 @@ export function attachmentScan(leaseId: number): Scan {
   return { from: attachmentKey(leaseId, nothing), to: attachmentKey(leaseId + 1, nothing), order: "asc" };
 }
 
-/** Of the lease's keys in [from, to); null: to the last. */
+/** The rows of the lease's keys in [from, to). A null `to` means no upper bound. */
 export function attachmentScanWithin(leaseId: number, from: Uint8Array, to: Uint8Array | null): Scan {
   const end = to === null ? attachmentScan(leaseId).to : attachmentKey(leaseId, to);
   return { from: attachmentKey(leaseId, from), to: end, order: "asc" };
 }
 
-/** The row of the lease alone. */
+/** The scan of just the lease's own row. */
 export function leaseScan(leaseId: number): Scan {
   return { from: leaseKey(leaseId), to: leaseKey(leaseId + 1), order: "asc" };
 }
@@ -216,7 +216,7 @@ export function rangeOf(prefix: number): { readonly from: Uint8Array; readonly t
 
 /** A string that two keys share only when their bytes are the same. */
 export function keyName(key: Uint8Array): string {
-  // Arguments of one call are limited; most keys are short, so that this is one call.
+  // A call takes a limited number of arguments. Most keys are short enough for one call.
   if (key.length <= 1024) return String.fromCharCode.apply(null, key as unknown as number[]);
   let name = "";
   for (let at = 0; at < key.length; at += 1024)
@@ -224,7 +224,7 @@ export function keyName(key: Uint8Array): string {
   return name;
 }
 
-/** Bytewise order, as LevelDB has it. */
+/** Compares in byte order, like LevelDB. */
 export function compareBytes(one: Uint8Array, other: Uint8Array): number {
   const shared = Math.min(one.length, other.length);
   for (let at = 0; at < shared; at++) {
@@ -234,7 +234,7 @@ export function compareBytes(one: Uint8Array, other: Uint8Array): number {
   return one.length - other.length;
 }
 
-/** 4 bytes, big-endian. Rows are small: a `DataView` of one takes longer to make than all that is read by it. */
+/** Reads 4 bytes, big-endian. For small rows, creating a `DataView` takes longer than all reads through it. */
 export function uint32At(bytes: Uint8Array, offset: number): number {
   const high = ((bytes[offset] ?? 0) << 8) | (bytes[offset + 1] ?? 0);
   return ((high << 16) | ((bytes[offset + 2] ?? 0) << 8) | (bytes[offset + 3] ?? 0)) >>> 0;
@@ -247,13 +247,15 @@ export function putUint32(bytes: Uint8Array, offset: number, value: number): voi
   bytes[offset + 3] = value >>> 0;
 }
 
-/** A whole number below 2^53 in 8 bytes, big-endian. */
+/** Writes a non-negative integer below 2^53 as 8 bytes, big-endian. */
 export function putWhole(bytes: Uint8Array, offset: number, value: number): void {
   putUint32(bytes, offset, Math.floor(value / 2 ** 32));
   putUint32(bytes, offset + 4, value);
 }
 
-/** The inverse of `putWhole`. What is 2^53 or above is damaged: NaN, which equals and orders like nothing. */
+/**
+ * The inverse of `putUint64`. A value of 2^53 or more means corruption and returns NaN, which fails every comparison.
+ */
 export function wholeAt(bytes: Uint8Array, offset: number): number {
   const value = uint32At(bytes, offset) * 2 ** 32 + uint32At(bytes, offset + 4);
   return Number.isSafeInteger(value) ? value : Number.NaN;
@@ -263,7 +265,7 @@ export function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
-/** As `putWhole`, for rows that are large or have a view anyway. */
+/** Like `putUint64`, for rows that are large or already have a view. */
 export function writeWhole(view: DataView, offset: number, value: number): void {
   view.setUint32(offset, Math.floor(value / 2 ** 32));
   view.setUint32(offset + 4, value >>> 0);

@@ -1,13 +1,13 @@
 /**
  * @module
- * Where the state stands: written with every batch, in the same atomic write; and the numbered rows, one a
- * batch, that show a gap.
+ * The state's meta row, which is written atomically with every batch, and the numbered batch rows that reveal a lost
+ * batch.
  *
- * The state's writes are not synced. After a power loss, LevelDB can open without error and miss writes from the middle. Each
- * batch writes a row with its own number, and deletes the one 262 144 before. So a missing batch leaves a hole among the
- * numbers. (Unsynced are at most two memtables, of up to 16 MiB each in any release. The smallest batch, which changes
- * nothing, takes 130 bytes there: 100 of rows, and 10 a row for LevelDB's lengths and tag. So two memtables hold 258 111
- * batches at most. A test repeats this sum.)
+ * State writes are not synced. After a power loss, LevelDB can open without error although writes in the middle are
+ * missing. Each batch writes a row with its own number, and deletes the row from 262 144 batches earlier. So a missing
+ * batch leaves a gap in the numbers. (At most two memtables are unsynced, of up to 16 MiB each in any release. The
+ * smallest batch, which changes nothing, takes 130 bytes there: 100 for its rows, and 10 per row for LevelDB's lengths
+ * and tag. So two memtables hold at most 258 111 batches. A test repeats this calculation.)
  */
 
 import { allocate } from "./bytes.ts";
@@ -20,22 +20,22 @@ export interface StateMeta {
   readonly appliedTerm: number;
   /** Cluster time of the last applied entry, in milliseconds. */
   readonly time: number;
-  /** Of the whole store: +1 for each command that changed keys. */
+  /** The store's revision: +1 for each command that changed keys. */
   readonly revision: number;
-  /** Sum of the hashes of all current records (deleted ones excluded), modulo 2^48: the order of puts does not show in it. */
+  /** The sum of the hashes of all current records except tombstones, modulo 2^48. Independent of the order of puts. */
   readonly stateHash: number;
-  /** Number of the last batch, from 1. Counts this copy's writes: differs from node to node. */
+  /** The number of the last batch, from 1. It counts local writes, so it differs between nodes. */
   readonly batch: number;
-  /** Bytes of the chunks of history that this copy holds. */
+  /** The size of the history chunks on this node. */
   readonly historyBytes: number;
-  /** Every change above this revision is in the history of this copy. Not above `compactedRevision`. */
+  /** This node's history has every change above this revision. At most `compactedRevision`. */
   readonly historyFrom: number;
-  /** The oldest revision that can be asked for: by commands, so the same on every node. */
+  /** The oldest readable revision. Set by commands, so it is the same on every node. */
   readonly compactedRevision: number;
-  /** Cluster time of the first entry of the term of the last applied entry. */
+  /** The cluster time of the first entry in the last applied entry's term. */
   readonly termStartTime: number;
   readonly leases: number;
-  /** As `SessionCounters`. */
+  /** See `IdempotencyCounters`. */
   readonly sessionsFrom: number;
   readonly sessionsEnd: number;
   readonly sessionBytes: number;
@@ -58,7 +58,7 @@ export const emptyMeta: StateMeta = {
   sessionBytes: 0,
 };
 
-/** How many numbered rows stand. */
+/** The number of batch rows that are retained. */
 export const batchRowsKept = 262_144;
 
 const formatVersion = 2;
@@ -119,7 +119,7 @@ export function decodeMeta(row: Uint8Array, crc32: Crc32): StateMeta {
   };
 }
 
-/** What the numbered row of a batch holds: the index applied by it, and a checksum with its number. */
+/** Encodes a batch row: the batch's applied index, and a checksum that covers its number. */
 export function encodeBatchRow(batch: number, appliedIndex: number, crc32: Crc32): Uint8Array {
   const row = allocate(12);
   putWhole(row, 4, appliedIndex);
@@ -127,7 +127,7 @@ export function encodeBatchRow(batch: number, appliedIndex: number, crc32: Crc32
   return row;
 }
 
-/** Adds to the rows of a batch its numbered row, and the deletion of the one that is too old by it. */
+/** Adds the batch's numbered row to `rows`, and deletes the one that falls out of the retained range. */
 export function addNumberedRow(rows: RowChange[], batch: number, appliedIndex: number, crc32: Crc32): void {
   rows.push({ key: batchKey(batch), value: encodeBatchRow(batch, appliedIndex, crc32) });
   if (batch > batchRowsKept) rows.push({ key: batchKey(batch - batchRowsKept), value: null });
@@ -140,7 +140,7 @@ export function decodeBatchRow(batch: number, row: Uint8Array, crc32: Crc32): nu
   return wholeAt(row, 4);
 }
 
-/** The state's hash after one record took another's place; 0 stands for no record. */
+/** The state hash after one record has replaced another. 0 means no record. */
 export function exchangeHash(stateHash: number, removed: number, added: number): number {
   return (stateHash - removed + added + hashModulus) % hashModulus;
 }

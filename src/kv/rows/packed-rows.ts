@@ -1,9 +1,9 @@
 /**
  * @module
- * Many rows in few buffers. A large command holds a hundred thousand of them: with objects of their own, they would cost the
- * garbage collector more than all the work on them.
+ * Packs many rows into few buffers. A large command holds 100 000 rows, and separate objects would cost the garbage
+ * collector more than all the work on them.
  *
- * A row: lengths of key and value (4 bytes each), then both.
+ * Row layout: key length and value length (4 bytes each), then key and value.
  */
 
 import { putUint32, uint32At } from "./keys.ts";
@@ -17,7 +17,7 @@ interface Block {
   used: number;
 }
 
-/** In the order in which they were added. */
+/** Iterates in insertion order. */
 export class PackedRows implements Iterable<Row> {
   readonly #blocks: Block[] = [];
   #length = 0;
@@ -26,7 +26,7 @@ export class PackedRows implements Iterable<Row> {
     return this.#length;
   }
 
-  /** Copies both. */
+  /** Copies key and value. */
   add(key: Uint8Array, value: Uint8Array): void {
     const valueAt = headBytes + key.length;
     const block = this.#roomFor(valueAt + value.length);

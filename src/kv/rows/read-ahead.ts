@@ -1,19 +1,19 @@
 /**
  * @module
- * Rows in order, for a machine that can only read one row at a time at once.
+ * Range scans for a state machine that can only do point reads synchronously.
  *
- * Storage reads ranges in the background. So whoever executes a command asks here, and when the rows have not
- * been read yet, `RowsMissingError` says which are wanted: they are read, and the command is executed anew. What has
- * been read is good until the next batch is written.
+ * Storage reads ranges asynchronously. So a command scans through this buffer, and if the rows are not loaded yet,
+ * `RowsMissingError` names them. The caller loads them and the command retries. Loaded rows are valid until the next
+ * batch is written.
  */
 
 import { compareBytes, keyName, successorOf } from "./keys.ts";
 import type { Row, Scan } from "./row.ts";
 
-/** More rows of this scan are wanted: read `rest`, at least `rowsMin` of it, `add` them, and go on. */
+/** A request for more rows of a scan: read at least `rowsMin` rows of `rest`, `add` them, and continue. */
 export interface WantedRows {
   readonly scan: Scan;
-  /** What of the scan has not been read. */
+  /** The unread part of the scan. */
   readonly rest: Scan;
   readonly rowsMin: number;
 }
@@ -38,17 +38,20 @@ interface Piece {
 }
 
 const rowsAtFirst = 256;
-/** Of a scan that has not begun; one that goes on is given as many as it has. */
+/** The limit for a scan's first read. Each further read doubles the rows loaded. */
 const rowsAtFirstMax = 8192;
 
 export class ReadAhead {
   readonly #pieces = new Map<string, Piece>();
-  /** What is left of pieces that ended too soon: who asks for that alone has done with them. */
+  /**
+   * Maps the rest of an incomplete scan to that scan. A caller that scans only the rest no longer needs the earlier
+   * rows.
+   */
   readonly #left = new Map<string, string>();
-  /** Of all pieces: a command that walks far is given more at a time. */
+  /** The total over all scans. A command that scans far gets more rows per read. */
   #rowsRead = 0;
 
-  /** The rows that follow those of the scan that are here already; `complete` when there are no more. */
+  /** Appends the scan's next rows. `complete` means that there are no more. */
   add(scan: Scan, rows: readonly Row[], complete: boolean): void {
     const piece = this.#pieceOf(scan);
     for (const row of rows) piece.rows.push(row);
@@ -56,7 +59,7 @@ export class ReadAhead {
     piece.complete = complete;
   }
 
-  /** The rows of the scan, in its order. Throws `RowsMissingError` where no more have been read. */
+  /** The rows of the scan, in its order. Throws `RowsMissingError` on reaching rows that are not loaded. */
   *rows(scan: Scan): Generator<Row> {
     if (compareBytes(scan.from, scan.to) >= 0) return;
     const piece = this.#pieceOf(scan);
@@ -68,7 +71,7 @@ export class ReadAhead {
     }
   }
 
-  /** What is to be read for `missing`, and for scans that will be wanted soon; none of them twice. */
+  /** The reads needed for `missing` and for the upcoming scans, without duplicates. */
   wanted(missing: WantedRows, soon: readonly Scan[]): readonly WantedRows[] {
     const wanted = new Map<Piece, WantedRows>([[this.#pieceOf(missing.scan), missing]]);
     for (const scan of soon) {
@@ -85,7 +88,7 @@ export class ReadAhead {
     this.#rowsRead = 0;
   }
 
-  /** Each time as many rows as there are, so that beginning again costs no more than twice the last run. */
+  /** Doubles the loaded rows each time, so that all retries together cost at most twice the last run. */
   #missing(scan: Scan, { rows }: Piece): WantedRows {
     const last = rows.at(-1);
     if (last === undefined) {
@@ -118,7 +121,7 @@ interface Keyed<Value> {
   readonly value: Value;
 }
 
-/** `base` with `changes` laid over it; both in the order given, no key twice in either. Null takes a key away. */
+/** Merges `changes` into `base`. Both are sorted by `isBefore` and have unique keys. A null value deletes the key. */
 export function* overlaid<Value>(
   base: Iterable<Keyed<Value>>,
   changes: readonly Keyed<Value | null>[],

@@ -1,15 +1,15 @@
 /**
  * @module
- * The record of a key as its current row holds it, with a checksum over key and record.
+ * A key's record as stored in its current row, with a checksum over key and record.
  *
  * | bytes | |
  * |---|---|
  * | 0–3 | crc-32 of the key, then of all that follows |
- * | 4 | version of the format |
- * | 5 | 1: a value; 2: the key was deleted (kept while the history can still ask for what it was) |
+ * | 4 | format version |
+ * | 5 | 1: a value; 2: a tombstone (kept while the history still has the deletion) |
  * | 6–13 | createRevision; 0 when deleted |
- * | 14–21 | modRevision: of the put, or of the deletion |
- * | 22–29 | version: puts since it was created; 0 when deleted |
+ * | 14–21 | modRevision of the put or the deletion |
+ * | 22–29 | version: puts since the key was created; 0 when deleted |
  * | 30–37 | leaseId; 0: none |
  * | 38– | the value |
  */
@@ -17,7 +17,7 @@
 import { allocate } from "./bytes.ts";
 import { putUint32, putWhole, uint32At, wholeAt } from "./keys.ts";
 
-/** CRC-32 of `bytes`, continued from that of what came before. Node's is `zlib.crc32`. */
+/** The CRC-32 of `bytes`, continuing from `before`. In Node.js, `zlib.crc32`. */
 export type Crc32 = (bytes: Uint8Array, before?: number) => number;
 
 export interface KeyRecord {
@@ -30,10 +30,10 @@ export interface KeyRecord {
   readonly leaseId: number;
 }
 
-/** A key and its record as a listing has it. */
+/** A key and its record in a listing. */
 export interface KeyItem {
   readonly key: Uint8Array;
-  /** Null when values were not asked for. */
+  /** Null if values were not requested. */
   readonly value: Uint8Array | null;
   readonly createRevision: number;
   readonly modRevision: number;
@@ -41,15 +41,15 @@ export interface KeyItem {
   readonly leaseId: number;
 }
 
-/** A key that is there. `hash` is its checksum: what the state's hash sums. */
+/** The record of an existing key. `hash` is its checksum, which the state hash sums. */
 export interface ValueRecord extends KeyRecord {
   readonly kind: "value";
   readonly hash: number;
-  /** As it is stored. */
+  /** The encoded record. */
   readonly row: Uint8Array;
 }
 
-/** A key that is not there any more. */
+/** The tombstone of a deleted key. */
 export interface DeletedRecord {
   readonly kind: "deleted";
   readonly modRevision: number;
@@ -62,7 +62,7 @@ export interface EncodedRecord {
   readonly hash: number;
 }
 
-/** Thrown for a row that is not what was written: it must never be answered. */
+/** Thrown for a corrupt row, which must never be served. */
 export class RecordFormatError extends Error {
   constructor(what: string) {
     super(`damaged row: ${what}`);
@@ -95,7 +95,7 @@ export function encodeDeleted(key: Uint8Array, modRevision: number, crc32: Crc32
   return sealed(key, row, crc32);
 }
 
-/** Verifies the row against its key and itself. The value is a view of it. Throws `RecordFormatError`. */
+/** Verifies the row's checksum and decodes it. The value is a view of the row. Throws `RecordFormatError`. */
 export function decodeRecord(key: Uint8Array, row: Uint8Array, crc32: Crc32): CurrentRecord {
   if (row.length < headerBytes) throw new RecordFormatError(`a record of ${row.length} bytes`);
   if (hashOfRow(row) !== crc32(row.subarray(4), crc32(key)))
@@ -116,22 +116,22 @@ export function decodeRecord(key: Uint8Array, row: Uint8Array, crc32: Crc32): Cu
   };
 }
 
-/** Of a row that this process encoded, or that was verified. */
+/** The row must be verified or encoded by this process. */
 export function isDeletedRow(row: Uint8Array): boolean {
   return row[5] === kinds.deleted;
 }
 
-/** Of a row that this process encoded, or that was verified. */
+/** The row must be verified or encoded by this process. */
 export function modRevisionOfRow(row: Uint8Array): number {
   return wholeAt(row, 14);
 }
 
-/** The checksum in a row that this process encoded, or that was verified. */
+/** The row's checksum. The row must be verified or encoded by this process. */
 export function hashOfRow(row: Uint8Array): number {
   return uint32At(row, 0);
 }
 
-/** Of a row that this process encoded, or that was verified. */
+/** The row must be verified or encoded by this process. */
 export function leaseIdOfRow(row: Uint8Array): number {
   return wholeAt(row, 30);
 }

@@ -1,7 +1,6 @@
 /**
  * @module
- * The small storage interface below the state machine: ordered rows of bytes, read one at a time, written
- * together.
+ * The storage interface below the state machine: ordered rows of bytes, read individually and written in batches.
  */
 
 export interface Row {
@@ -9,13 +8,13 @@ export interface Row {
   readonly value: Uint8Array;
 }
 
-/** One row of a batch: what it becomes, or null when it goes. No key twice in a batch. */
+/** One row of a batch: its new value, or null to delete it. No key appears twice in a batch. */
 export interface RowChange {
   readonly key: Uint8Array;
   readonly value: Uint8Array | null;
 }
 
-/** The rows of one batch; gone through more than once. */
+/** The rows of one batch. Must be iterable more than once. */
 export interface RowChanges extends Iterable<RowChange> {
   readonly length: number;
 }
@@ -27,7 +26,7 @@ export interface RowReader {
 
 export type Order = "asc" | "desc";
 
-/** Rows with keys in [from, to), one after the other. */
+/** A scan over the rows with keys in [from, to). */
 export interface Scan {
   readonly from: Uint8Array;
   readonly to: Uint8Array;

@@ -1,10 +1,11 @@
 /**
  * @module
- * The rows of settings (`setting.ts`). Each begins with the crc-32 of its key and of all that follows (4 bytes) and the
- * version of its format (1).
+ * The rows of cluster metadata (`metadata.ts`). Each starts with the crc-32 of its key and of all that follows (4
+ * bytes) and the format version (1).
  *
- * Of a setting: place in the log of the command that put it last (8), its value. Of all settings of a space: bytes of their
- * names and values (8); then for each, in order of names, the length of its name (2) and the name.
+ * An item's row continues with the log index of the command that last put it (8), and its value. A space's row
+ * continues with the total size of its names and values (8), then for each item in name order the name's length (2) and
+ * the name.
  */
 
 import { putUint32, putWhole, uint32At, wholeAt } from "./keys.ts";
@@ -16,9 +17,9 @@ export interface SettingRow {
 }
 
 export interface SettingNames {
-  /** In order. */
+  /** Sorted. */
   readonly names: readonly Uint8Array[];
-  /** Of all names and values. */
+  /** The total size of all names and values. */
   readonly bytes: number;
 }
 
@@ -70,6 +71,6 @@ function sealed(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): Uint8Array {
 /** Throws `RecordFormatError` when the row does not verify. */
 function verify(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): void {
   if (row.length < headBytes || uint32At(row, 0) !== crc32(row.subarray(4), crc32(rowKey)))
-    throw new RecordFormatError("the checksum of a setting is wrong");
-  if (row[4] !== formatVersion) throw new RecordFormatError(`a setting of format ${row[4] ?? 0}`);
+    throw new RecordFormatError("the checksum of a metadata item is wrong");
+  if (row[4] !== formatVersion) throw new RecordFormatError(`a metadata item of format ${row[4] ?? 0}`);
 }

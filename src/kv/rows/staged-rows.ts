@@ -1,6 +1,6 @@
 /**
  * @module
- * Rows beside the users' keys (leases, sessions) while a batch is made: what its commands see of each other.
+ * Staged changes to rows other than user keys (leases, sessions), so that a batch's commands see each other's changes.
  */
 
 import { keyName } from "./keys.ts";
@@ -26,7 +26,7 @@ export class StagedRows {
     this.#changes.set(keyName(key), { key, value });
   }
 
-  /** As they were before the batch. Throws `RowsMissingError` where they have not been read. */
+  /** The rows as they were before the batch. Throws `RowsMissingError` on reaching rows that are not loaded. */
   unchangedRows(scan: Scan): Iterable<Row> {
     return this.#readAhead.rows(scan);
   }
@@ -36,7 +36,7 @@ export class StagedRows {
   }
 }
 
-/** Those in the scan, in its order. */
+/** The changes within the scan, in its order. */
 export function changesWithin(scan: Scan, changes: Iterable<RowChange>): RowChange[] {
   const ascending = isBefore("asc");
   const before = isBefore(scan.order);

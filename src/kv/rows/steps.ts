@@ -1,15 +1,15 @@
 /**
  * @module
- * Work in steps: what a large command does is cut into pieces, and between two of them its thread serves others.
+ * Cooperative scheduling: a large command runs in steps, and its thread does other work between them.
  */
 
 import type { WantedRows } from "./read-ahead.ts";
 
 /**
- * Gives null where it may rest, or the rows that it needs first: they are read and added to its `ReadAhead`, and it goes on
- * where it was. It may be given up whenever it asks for rows: until it has all of them it changes nothing.
+ * Yields null where it may pause, or the rows that it needs next. The caller adds those to its `ReadAhead` and resumes
+ * it. It may be abandoned whenever it requests rows, because it changes nothing until it has all of them.
  */
 export type Steps<Result> = Generator<WantedRows | null, Result, void>;
 
-/** Keys or changes between two rests, unless a test wants fewer: some ten milliseconds. */
+/** Keys or changes between two yields, about ten milliseconds of work. Tests may use fewer. */
 export const itemsPerStep = 1024;

@@ -1,36 +1,36 @@
 /**
  * @module
- * The rows of write sessions (`write-session.ts`). Each begins with the crc-32 of its key and of all that follows (4 bytes)
- * and the version of its format (1).
+ * The rows of write sessions (`write-session.ts`). Each starts with the crc-32 of its key and of all that follows (4
+ * bytes) and the format version (1). Then:
  *
- * Of all sessions together: number of the oldest in the queue (8), of the next one (8), bytes of all rows (8). Of a
- * session: its lowest awaited number (8), the end of its window (8), bytes of its outcomes (8), cluster time of its last
- * write (8); then, for each number in the window that no write has had, how far it is above the lowest (2). Of an outcome:
- * hash of the request (16), the store's revision after it (8), the result in the codec's bytes. In the queue: the session's
- * id.
+ * - Counters: the oldest queue number (8), the next one (8), the size of all rows (8).
+ * - Session: the lowest awaited number (8), the end of its window (8), the size of its outcomes (8), the cluster time
+ *   of its last write (8); then each unused number in the window, as an offset from the lowest (2).
+ * - Outcome: the request hash (16), the store's revision after it (8), the encoded result.
+ * - Queue: the session id.
  */
 
 import { requestHashBytes, sessionIdBytes, sessionNumbersMax } from "../limits.ts";
 import { readWhole, viewOf, writeWhole } from "./keys.ts";
 import { type Crc32, RecordFormatError } from "./record.ts";
 
-/** Where a session stands. Numbers below `awaited` are refused; from `next` on, none was executed. */
+/** A session's state. Numbers below `awaited` are rejected, and none from `next` on was executed. */
 export interface WriteSession {
   awaited: number;
   next: number;
-  /** Of the numbers in [awaited, next), those that were not executed, in order. */
+  /** The numbers in [awaited, next) that were not executed, in order. */
   readonly missing: Set<number>;
-  /** Of the rows of its outcomes. */
+  /** The size of its outcome rows. */
   outcomeBytes: number;
   /** Cluster time of its last write. */
   time: number;
 }
 
 export interface WriteSessionCounters {
-  /** Numbers in the queue: [queueFrom, queueEnd), one a session. */
+  /** The queue holds the numbers [queueFrom, queueEnd), one per session. */
   queueFrom: number;
   queueEnd: number;
-  /** Of all rows of sessions, outcomes and the queue. */
+  /** The size of all session, outcome and queue rows. */
   bytes: number;
 }
 
@@ -45,7 +45,7 @@ const headBytes = 5;
 const sessionHeadBytes = headBytes + 32;
 const outcomeHeadBytes = headBytes + requestHashBytes + 8;
 
-/** What a session without outcomes takes: its own row, and that in the queue. */
+/** The size of a session without its outcomes: its own row and its queue row. */
 export function sessionBytesOf({ missing }: WriteSession): number {
   const own = 1 + sessionIdBytes + sessionHeadBytes + 2 * missing.size;
   const queued = 9 + headBytes + sessionIdBytes;

@@ -18,14 +18,16 @@ import { learnReach } from "../rollback/witness.ts";
 import type { RaftState } from "../state.ts";
 import { reachesFloor } from "./vote.ts";
 
-/** An election timeout has passed, or the owner says so. Ignored by those who must not lead, or have given their word. */
+/**
+ * Starts a campaign after an election timeout or on request. Does nothing if the node must not lead or holds its vote.
+ */
 export function campaign(state: RaftState): void {
   if (state.role === "leader" || !mayCampaign(state) || isVoteBound(state)) return;
   if (state.options.preVote) beginPreElection(state);
   else beginElection(state, { leadershipTransfer: false });
 }
 
-/** The leader hands over: at once and without a pre-vote, which its live followers would refuse. */
+/** Leadership transfer: campaigns at once, without a pre-vote, which followers of the live leader would reject. */
 export function onTimeoutNowRequest(state: RaftState, { from }: TimeoutNowRequest): void {
   const busy = state.role === "leader" ? "it leads" : "it campaigns already";
   const why = state.role === "follower" ? whyNotCampaign(state) : busy;
@@ -35,7 +37,7 @@ export function onTimeoutNowRequest(state: RaftState, { from }: TimeoutNowReques
 
 export function onPreVoteResponse(state: RaftState, response: PreVoteResponse): void {
   if (state.role !== "preCandidate") return;
-  // A grant repeats the term that was asked for; one of an older campaign proves nothing.
+  // A grant repeats the requested term. One from an older campaign proves nothing.
   if (response.voteGranted && response.term !== state.currentTerm + 1) return;
   countVote(state, response.from, response.voteGranted);
 }
@@ -44,41 +46,41 @@ export function onRequestVoteResponse(state: RaftState, response: RequestVoteRes
   if (state.role !== "candidate") return;
   const { from, voteGranted, term } = response;
   if (voteGranted) learnReach(state, from, incarnationOf(state.configuration, from), { term, index: 0 });
-  // Without a pre-vote it may be behind the others' logs, and lose as often as it asks.
+  // Without a pre-vote, the candidate's log may simply be behind, and it would lose every retry.
   if (!voteGranted && state.options.preVote && !isRefused(state)) expectSplitVote(state);
   countVote(state, from, voteGranted);
 }
 
-/** Has a voter refused this campaign? */
+/** Whether any voter has rejected this campaign. */
 function isRefused({ votes }: RaftState): boolean {
   for (const voteGranted of votes.values()) if (!voteGranted) return true;
   return false;
 }
 
-/** A candidate's vote for itself counts once it cannot be forgotten. */
+/** A candidate's vote for itself counts once it is durable. */
 export function countOwnVote(state: RaftState): void {
   if (state.role !== "candidate" || state.writes.durableTerm !== state.currentTerm) return;
   if (!state.votes.has(state.id)) countVote(state, state.id, true);
 }
 
 /**
- * Only voters campaign, and a removed leader that has not said farewell yet. None campaigns while there may be newer members
- * than those that it counts with. That is so if a committed change is not applied yet, or if the log from before the start
- * has not been searched for changes yet. Nor does one that may have forgotten what it acknowledged (`inquiry.ts`).
+ * Only voters campaign, and a removed leader that has not finished leaving. No node campaigns while its configuration
+ * may be outdated: a committed change is not applied yet, or the boot scan has not finished. Nor does a node that may
+ * have lost entries that it acknowledged (`rollback-check.ts`).
  */
 export function mayCampaign(state: RaftState): boolean {
   return whyNotCampaign(state) === null;
 }
 
-/** In words; null for a node that may. */
+/** The reason why this node must not campaign, for the log; null if it may. */
 export function whyNotCampaign(state: RaftState): string | null {
   if (isToldRemoved(state)) return "it was told that it is removed";
-  if (!isVoterItself(state) && !mayBeNeeded(state)) return "it is no voter";
-  if (state.inquiry !== null) return "it does not know yet whether its disk once held more";
+  if (!isVoterItself(state) && !mayBeNeeded(state)) return "it is not a voter";
+  if (state.inquiry !== null) return "its rollback check is not complete";
   if (!reachesFloor(state, lastEntryId(state.log))) return "its log lacks entries that it may have acknowledged";
-  if (state.installing !== null) return "it installs a snapshot";
-  if (state.bootScan !== null) return "its log is not searched for changes of members yet";
-  return hasUnappliedChange(state) ? "a committed change of members is not applied yet" : null;
+  if (state.installing !== null) return "it is installing a snapshot";
+  if (state.bootScan !== null) return "its log is not scanned for membership changes yet";
+  return hasUnappliedChange(state) ? "a committed membership change is not applied yet" : null;
 }
 
 function beginPreElection(state: RaftState): void {
@@ -87,7 +89,7 @@ function beginPreElection(state: RaftState): void {
   // The only voter has won by now.
   if (state.role !== "preCandidate") return;
   const lastLog = lastEntryId(state.log);
-  note(state, `hears no leader, and asks who would vote for it in term ${state.currentTerm + 1}`);
+  note(state, `has no leader, and requests pre-votes for term ${state.currentTerm + 1}`);
   askVoters(state, {
     kind: "preVoteRequest",
     from: state.id,
@@ -102,7 +104,7 @@ function beginPreElection(state: RaftState): void {
 function beginElection(state: RaftState, { leadershipTransfer }: { readonly leadershipTransfer: boolean }): void {
   becomeCandidate(state);
   const lastLog = lastEntryId(state.log);
-  const why = leadershipTransfer ? ", as the last leader wants" : "";
+  const why = leadershipTransfer ? ", for a leadership transfer" : "";
   note(state, `campaigns for term ${state.currentTerm}${why}: its log ends at ${endOf(lastLog)}`);
   askVoters(state, {
     kind: "requestVoteRequest",
@@ -131,8 +133,8 @@ function countVote(state: RaftState, from: string, voteGranted: boolean): void {
       assert(state.writes.durableTerm === state.currentTerm, "an elected leader's term is durable");
       return becomeLeader(state);
     case "lost":
-      note(state, `was refused by a quorum as leader of term ${state.currentTerm}, or of the next one`);
-      // Its term may be behind no more than others' logs: it waits to be asked, or for its next timeout.
+      note(state, `was rejected by a quorum as leader of term ${state.currentTerm}, or of the next one`);
+      // The node waits for another candidate, or for its next timeout.
       return giveUp(state);
     case "pending":
   }

@@ -1,6 +1,6 @@
 /**
  * @module
- * How a node gives its vote away (§5.2 Leader election, §5.4.1 Election restriction).
+ * How a node grants its vote (§5.2 Leader election, §5.4.1 Election restriction).
  */
 
 import { assert } from "../assert.ts";
@@ -14,14 +14,14 @@ import type { RaftState } from "../state.ts";
 import type { EntryId, NodeId } from "../types.ts";
 
 /**
- * Answers a vote request of the current term (Figure 2, RequestVote RPC, receiver 2). A learner answers like
- * any other: it may have been made a voter by a change that it has not applied.
+ * Responds to a vote request of the current term (Figure 2, RequestVote RPC, receiver 2). A learner responds too: a
+ * change that it has not applied may have made it a voter.
  *
- * The answer waits for the write: a node that forgets a vote can vote twice in one term, and two leaders
- * follow. A refusal waits too, since it may rest on a vote still being written.
+ * The response waits for the write: a node that forgets a vote can vote twice in one term, which allows two leaders. A
+ * rejection waits too, since it may depend on a vote that is still being written.
  */
 export function onRequestVoteRequest(state: RaftState, request: RequestVoteRequest): void {
-  assert(request.term === state.currentTerm, "every other term has been settled (§5.1)");
+  assert(request.term === state.currentTerm, "every other term has been handled (§5.1)");
   const voteGranted = mayVoteFor(state, request.from) && isCandidateUpToDate(state, request);
   if (voteGranted) {
     assert(state.role !== "candidate" && state.role !== "leader", "a candidate or leader keeps its own vote");
@@ -35,18 +35,18 @@ export function onRequestVoteRequest(state: RaftState, request: RequestVoteReque
 }
 
 /**
- * Would this node vote for the candidate, were it to begin `request.term`? Neither term nor vote change here. A grant
- * carries the term asked for, so that it counts though this node is still behind it.
+ * Responds whether this node would vote for the candidate in `request.term`. Neither term nor vote changes. A grant
+ * carries the requested term, so that it counts although this node is still in an earlier one.
  *
- * Of two that ask at the same time each would grant the other's wish, and then vote for itself: nobody might win. So
- * one of them gives way. Which one, all agree: whoever goes before all others that ask gives way to nobody.
+ * Two simultaneous pre-candidates would grant each other's request and then each vote for itself, so that neither might
+ * win. One of them therefore withdraws. All nodes use the same order (`hasPriority`), so the first never withdraws.
  */
 export function onPreVoteRequest(state: RaftState, request: PreVoteRequest): void {
   const isOpen = request.term > state.currentTerm || mayVoteFor(state, request.from);
   const voteGranted = isOpen && isCandidateUpToDate(state, request);
   if (!voteGranted) noteRefusal(state, request, whyRefused(state, request));
   if (voteGranted && state.role === "preCandidate" && goesFirst(request, state)) {
-    note(state, `campaigns no more: ${request.from} asks at the same time, and goes first`);
+    note(state, `stops campaigning: ${request.from} campaigns at the same time, and has priority`);
     giveUp(state);
   }
   const term = voteGranted ? request.term : state.currentTerm;
@@ -55,11 +55,11 @@ export function onPreVoteRequest(state: RaftState, request: PreVoteRequest): voi
 }
 
 /**
- * Takes over what the other side knows to be committed, if this log holds it (§5.3, Log Matching). A leader commits by
- * counting alone.
+ * Adopts the sender's commit index if this log has that entry (§5.3, Log Matching). A leader commits only by counting.
  *
- * A node may have ended before it heard that a change of members in its log is committed. It then campaigns with members
- * that are gone. Nodes that know of the change may have a shorter log. Without this, neither could ever be elected.
+ * A node may have stopped before it learned that a membership change in its log is committed. It then campaigns among
+ * members that are gone, while the nodes that know of the change may have shorter logs. Without this, none could be
+ * elected.
  */
 export function learnCommitted(state: RaftState, { committed }: Pick<CampaignMessage, "committed">): void {
   if (state.role === "leader" || state.installing !== null) return;
@@ -71,7 +71,7 @@ export function isUpToDate(a: EntryId, b: EntryId): boolean {
   return a.term > b.term || (a.term === b.term && a.index >= b.index);
 }
 
-/** Among those that ask at the same time, and whose logs let them: the longer log goes first, and then the lower id. */
+/** Orders simultaneous pre-candidates whose logs qualify: the more up-to-date log comes first, then the lower id. */
 function goesFirst(request: PreVoteRequest, { id, log }: RaftState): boolean {
   const { lastLogTerm: term, lastLogIndex: index } = request;
   return !isUpToDate(lastEntryId(log), { term, index }) || request.from < id;
@@ -81,7 +81,7 @@ export function noteRefusal(state: RaftState, request: PreVoteRequest | RequestV
   const { kind, lastLogIndex: index, lastLogTerm: term } = request;
   const what = kind === "preVoteRequest" ? "pre-vote" : "vote";
   const ends = `that log ends at ${endOf({ index, term })}, this one at ${endOf(lastEntryId(state.log))}`;
-  note(state, `refuses ${request.from} a ${what} for term ${request.term}: ${why}; ${ends}`);
+  note(state, `denies ${request.from} a ${what} for term ${request.term}: ${why}; ${ends}`);
 }
 
 function whyRefused(state: RaftState, request: PreVoteRequest | RequestVoteRequest): string {
@@ -89,7 +89,7 @@ function whyRefused(state: RaftState, request: PreVoteRequest | RequestVoteReque
   return state.leaderId === null ? `it votes for ${state.votedFor}` : `it follows ${state.leaderId}`;
 }
 
-/** One vote a term, first come first served, and none against a leader that is known (§5.2). */
+/** One vote per term, first come first served, and none while a leader is known (§5.2). */
 function mayVoteFor(state: RaftState, candidateId: NodeId): boolean {
   return state.votedFor === candidateId || (state.votedFor === null && state.leaderId === null);
 }
@@ -102,7 +102,7 @@ function isCandidateUpToDate(
   return isUpToDate(last, lastEntryId(state.log)) && reachesFloor(state, last);
 }
 
-/** Does a log that ends there hold all that this node may have acknowledged and forgotten (`inquiry.ts`)? */
+/** Whether a log that ends at `last` covers all that this node may have acknowledged and lost (`rollback-check.ts`). */
 export function reachesFloor({ floor }: RaftState, last: EntryId): boolean {
   return floor === null || isUpToDate(last, floor);
 }

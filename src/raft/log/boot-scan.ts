@@ -1,14 +1,14 @@
 /**
  * @module
- * What a log that was found at the start says about changes of members.
+ * Scans the log found at startup for membership changes.
  *
- * Changes count when they are applied. A node keeps on disk up to which one they are committed (`apply.ts`), but that may be
- * lost. So a node whose state fell back behind its log could campaign with voters of long ago.
+ * Changes take effect when they are applied. A node saves which change it knows to be committed (`apply.ts`), but that
+ * record may be lost. So a node whose state fell behind its log could campaign with a long outdated set of voters.
  *
- * But a leader appends a change only after it has applied the one before. So all changes in a log except the last are
- * certainly committed. The last one is too if a leader's farewell follows it, since a leader appends that only after it has
- * applied its own removal. The scan finds these changes, and no campaign begins before they are applied. So the quorum that
- * counts is at most one change old.
+ * However, a leader appends a change only after it has applied the previous one. So all changes in a log except the
+ * last are committed. The last one is too if a leave noop follows it, since a leader appends that only after applying
+ * its own removal. The scan finds these changes, and no campaign starts before they are applied. So a candidate's
+ * configuration is at most one change old.
  */
 
 import { askEntries } from "../outbox.ts";
@@ -18,7 +18,7 @@ import type { BootScan, RaftState } from "../state.ts";
 import type { Entry, LogIndex } from "../types.ts";
 import { isFarewell, noteChanges } from "./log.ts";
 
-/** Asks for what is to be looked at next. Once a turn. */
+/** Requests the next entries to scan. Called once per `collect`. */
 export function continueBootScan(state: RaftState): void {
   const scan = state.bootScan;
   if (scan === null || state.installing !== null) return;
@@ -37,7 +37,7 @@ export function scanRead(state: RaftState, from: LogIndex, entries: readonly Ent
     if (entry.index > scan.lastIndex) break;
     if (entry.kind === "configuration") {
       scan.found.push(entry);
-      // It is proposed only when all members read it.
+      // A cluster version is proposed only when all members support it.
       if ((entry.change.level ?? 0) >= witnessLevel) state.hasWitnesses = true;
     }
     if (isFarewell(state.log, entry)) {
@@ -48,7 +48,7 @@ export function scanRead(state: RaftState, from: LogIndex, entries: readonly Ent
   }
 }
 
-/** Entries from `index` on are overwritten by a leader's: what is left was there at the start. */
+/** A leader overwrites the entries from `index` on, so the scan ends before them. */
 export function shortenBootScan(state: RaftState, index: LogIndex): void {
   const scan = state.bootScan;
   if (scan === null || index > scan.lastIndex) return;
@@ -66,7 +66,7 @@ function finish(state: RaftState, scan: BootScan): void {
 
 // While a change of members is committed and not applied, there may be newer members than those of the configuration.
 
-/** Of a log that was found at the start, this is known only when it has been searched (`boot-scan.ts`). */
+/** For entries from before the start, the result is reliable only after the boot scan (`boot-scan.ts`). */
 export function hasUnappliedChange({ log }: RaftState): boolean {
   return log.changes.some(({ index }) => index > log.appliedIndex && index <= log.commitIndex);
 }

@@ -1,34 +1,33 @@
 /**
  * @module
- * How many bytes the entries of the log take, roughly: what is kept for followers is bounded in bytes, and entries are of
- * any size.
+ * Estimates the size of log ranges in bytes. Entries vary in size, and the log kept for followers is limited in bytes.
  */
 
 import type { LogIndex } from "../types.ts";
 
 interface Mark {
   readonly index: LogIndex;
-  /** Of all entries up to there. */
+  /** The total size of all entries up to `index`. */
   readonly bytes: number;
 }
 
-/** Ascending. Between two marks, entries are taken to be of one size. */
+/** Ascending. Entries between two samples are assumed to have equal size. */
 export type LogWeight = Mark[];
 
-/** Bytes from one mark to the next. */
+/** Bytes between two samples. */
 const stepBytes = 256 * 1024;
 
-/** Of a log that was found at the start. */
+/** Creates the estimate for a log found at startup. */
 export function createWeight(startIndex: LogIndex, lastIndex: LogIndex, bytes: number): LogWeight {
   const start = { index: startIndex, bytes: 0 };
   return lastIndex === startIndex ? [start] : [start, { index: lastIndex, bytes }];
 }
 
-/** An entry of so many bytes has been appended. */
+/** Records an appended entry of that size. */
 export function addWeight(weight: LogWeight, index: LogIndex, bytes: number): void {
   const [before, last] = [weight.at(-2), weight.at(-1)];
   const total = (last?.bytes ?? 0) + bytes;
-  // The last mark moves on until it is far enough from the one before.
+  // The last sample keeps moving until it is far enough from the previous one.
   if (before !== undefined && last !== undefined && last.bytes - before.bytes < stepBytes) weight.pop();
   weight.push({ index, bytes: total });
 }
@@ -46,7 +45,7 @@ export function compactWeight(weight: LogWeight, index: LogIndex): void {
   if (first > 1) weight.splice(0, first - 1);
 }
 
-/** The lowest index from which on the entries up to `index` take no more than that. */
+/** The lowest index such that the entries after it, up to `index`, fit in `bytesMax`. */
 export function indexWithin(weight: LogWeight, index: LogIndex, bytesMax: number): LogIndex {
   let [low, high] = [weight[0]?.index ?? index, index];
   const end = bytesUpTo(weight, index);
@@ -58,14 +57,14 @@ export function indexWithin(weight: LogWeight, index: LogIndex, bytesMax: number
   return low;
 }
 
-/** Of the entries in (from, to]. */
+/** The estimated size of the entries in (from, to]. */
 export function bytesBetween(weight: LogWeight, from: LogIndex, to: LogIndex): number {
   return from >= to ? 0 : bytesUpTo(weight, to) - bytesUpTo(weight, from);
 }
 
 /**
- * An upper bound of `bytesBetween`. That one is an estimate, and far too low for large entries at the end of a log that was
- * found at the start.
+ * An upper bound for `bytesBetween`, whose estimate is far too low for large entries at the end of a log found at
+ * startup.
  */
 export function bytesBetweenAtMost(weight: LogWeight, from: LogIndex, to: LogIndex): number {
   if (from >= to) return 0;

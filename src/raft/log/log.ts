@@ -1,9 +1,9 @@
 /**
  * @module
- * The log as the core sees it: the terms of all of it, the newest entries, and how far it has come.
+ * The core's view of the log: the terms of all entries, the newest entries, and the progress pointers.
  *
- * Order of the pointers: startIndex ≤ applied ≤ emitted ≤ min(commit, persisted), commit ≤ last,
- * persisted ≤ written ≤ last. Only `written` and `persisted` ever go back, when a tail is overwritten.
+ * Order of the pointers: startIndex ≤ applied ≤ emitted ≤ min(commit, persisted), commit ≤ last, persisted ≤ written ≤
+ * last. `written` and `persisted` go back with `last` when a tail is overwritten; the others never do.
  */
 
 import { assert, itemAt } from "../assert.ts";
@@ -15,33 +15,38 @@ import { addTerm, compactTerms, lastTermOf, type TermRuns, termAt, truncateTerms
 export interface RaftLog extends TermRuns {
   /** Cluster time of the last entry. */
   lastTime: ClusterTime;
-  /** The newest entries: those of [tailBase, lastIndex], of which [tailFirst, lastIndex] still count. */
+  /** The newest entries, [tailBase, lastIndex]. Those before `tailFirst` are dropped but not yet released. */
   tail: Entry[];
   tailBase: LogIndex;
   tailFirst: LogIndex;
-  /** Of the entries that count. */
+  /** The size of the entries from `tailFirst` on. */
   tailBytes: number;
-  /** Of the others in the tail. */
+  /** The size of the dropped entries that are still in `tail`. */
   droppedBytes: number;
-  /** Handed to the disk. */
+  /** The last index sent to the disk. */
   writtenIndex: LogIndex;
-  /** Durable here. */
+  /** The last index that is durable on this node. */
   persistedIndex: LogIndex;
   commitIndex: LogIndex;
-  /** Handed to the state machine. */
+  /** The last index passed to the state machine. */
   emittedIndex: LogIndex;
   appliedIndex: LogIndex;
-  /** Changes of members that this process has seen in the log, ascending: all above `appliedIndex`, maybe some below. */
+  /**
+   * Membership changes that this process has seen in the log, ascending: all above `appliedIndex`, maybe some below.
+   */
   changes: ConfigurationEntry[];
   readonly weight: LogWeight;
 }
 
-/** What an entry takes beside its command, roughly, in bytes. */
+/** The approximate size of an entry without its command. */
 const entryOverheadBytes = 32;
 const configurationBytes = 512;
-/** Dropped entries are given back in blocks, so that dropping a small one costs nothing. */
+/** Dropped entries are released in blocks, so that dropping a small one costs nothing. */
 const droppedBytesMax = 64 * 1024;
-/** Kept of a tail that nobody needs, for a member that turns out to lag. More would live long enough to cost full collections. */
+/**
+ * Replicated entries kept in case a member turns out to lag. More would live long enough to need full garbage
+ * collections.
+ */
 const unneededBytesMax = 128 * 1024;
 
 export function createLog(boot: RaftBoot): RaftLog {
@@ -84,7 +89,7 @@ export function lastEntryId(log: RaftLog): EntryId {
   return { term: lastTermOf(log), index: log.lastIndex };
 }
 
-/** The last entry that is known here to be committed; the one before the log when there is none in it. */
+/** The last entry that this node knows to be committed; the entry before the log if the log has none. */
 export function committedEntryId(log: RaftLog): EntryId {
   const term = termAt(log, log.commitIndex);
   assert(term !== null, "what is committed is in the log, or just before it");
@@ -92,14 +97,17 @@ export function committedEntryId(log: RaftLog): EntryId {
 }
 
 /**
- * Is it the noop with which a leader that was removed took its leave, and not the first entry of a term? The one
- * before it must be in the log. It follows only on an applied change: all changes before it are committed.
+ * Whether the entry is a leave noop: one that a removed leader appends before it steps down, as opposed to the first
+ * entry of a term. The previous entry must be in the log. A leave noop only follows an applied change, so all changes
+ * before it are committed.
  */
 export function isFarewell(log: RaftLog, { kind, term, index }: Entry): boolean {
   return kind === "noop" && termAt(log, index - 1) === term;
 }
 
-/** How far entries may be executed: committed, and durable here, lest the state outrun its own log. */
+/**
+ * The last index that may be applied: committed, and durable on this node, so the state never gets ahead of its log.
+ */
 export function appliableIndex(log: RaftLog): LogIndex {
   return Math.min(log.commitIndex, log.persistedIndex);
 }
@@ -114,13 +122,13 @@ export function appendToLog(log: RaftLog, entry: Entry): void {
   if (entry.kind === "configuration") noteChanges(log, [entry]);
 }
 
-/** Those that were found in the log come after what has followed since. */
+/** Sorts, because the boot scan reports its changes after newer ones may have been appended. */
 export function noteChanges(log: RaftLog, changes: readonly ConfigurationEntry[]): void {
   log.changes = [...log.changes, ...changes].filter(({ index }) => index > log.appliedIndex);
   log.changes.sort((one, other) => one.index - other.index);
 }
 
-/** Drops the entries from `index` on; others follow at once, so `lastTime` is theirs. */
+/** Drops the entries from `index` on. The caller appends new entries at once, which sets `lastTime`. */
 export function truncateLog(log: RaftLog, index: LogIndex): void {
   assert(index > log.commitIndex, "a committed entry is never overwritten (§5.4)");
   while (log.tail.length > 0 && log.lastIndex >= index) {
@@ -143,7 +151,7 @@ export function truncateLog(log: RaftLog, index: LogIndex): void {
   log.changes = log.changes.filter((change) => change.index < index);
 }
 
-/** Entries of [from, to) that are in memory: at least one, then as many as `bytesMax` holds. */
+/** Returns in-memory entries of [from, to): at least one, and as many as fit in `bytesMax`. */
 export function sliceLog(log: RaftLog, from: LogIndex, to: LogIndex, bytesMax: number): Entry[] {
   assert(log.tailFirst <= from && from < to && to <= log.lastIndex + 1, "the slice lies in the tail");
   const first = from - log.tailBase;
@@ -165,9 +173,9 @@ export function bytesOf(entries: readonly Entry[]): number {
 }
 
 /**
- * Keeps the tail within its bound. What is not durable must stay; what was not handed to the state machine
- * yet stays up to twice the bound, and is read back from disk beyond it. No peer needs the entries up to
- * `replicatedIndex`: they go long before the bound.
+ * Keeps the tail within its limit. Entries that are not durable must stay. Entries not yet passed to the state machine
+ * stay up to twice the limit; beyond that they are read back from disk. No peer needs the entries up to
+ * `replicatedIndex`, so they are dropped well before the limit.
  */
 export function trimTail(log: RaftLog, tailBytesMax: number, replicatedIndex: LogIndex = 0): void {
   const handedOn = Math.min(log.emittedIndex, log.persistedIndex);
@@ -181,7 +189,7 @@ export function trimTail(log: RaftLog, tailBytesMax: number, replicatedIndex: Lo
   releaseDropped(log);
 }
 
-/** Forgets the entries up to and with `index`: a durable snapshot stands for them (§7). */
+/** Drops the entries up to and including `index`, which a durable snapshot covers (§7). */
 export function compactLog(log: RaftLog, index: LogIndex): void {
   compactTerms(log, index);
   compactWeight(log.weight, index);
@@ -189,7 +197,7 @@ export function compactLog(log: RaftLog, index: LogIndex): void {
   releaseDropped(log);
 }
 
-/** The snapshot becomes the whole log (Figure 13, InstallSnapshot RPC, receiver 7). */
+/** Replaces the entire log with the snapshot (Figure 13, InstallSnapshot RPC, receiver 7). */
 export function resetLog(log: RaftLog, snapshot: SnapshotMetadata): void {
   const { lastIncludedIndex, lastIncludedTerm, lastIncludedTime } = snapshot;
   Object.assign(log, {

@@ -1,10 +1,10 @@
 /**
  * @module
- * A follower whose disk has no room left: it takes no more commands, says truthfully where its log ends, and goes on
- * from there by itself once there is room.
+ * A follower with a full disk accepts no more commands, reports where its log really ends, and resumes from there once
+ * it has free space.
  *
- * What the leader has sent already fills its window once. After that it only asks where the follower stands, and a
- * follower that answered each time would have all of it sent anew.
+ * The appends already sent fill the leader's window once. After that the leader only sends empty appends. If the
+ * follower rejected each of them, the leader would resend the entire window.
  */
 
 import type { AppendEntriesRequest } from "../message.ts";
@@ -17,7 +17,9 @@ export function onRoom(state: RaftState, room: Room): void {
   state.declinedTerm = 0;
 }
 
-/** What is taken of these entries: without room only what is here already, and a new leader's first word. */
+/**
+ * The entries to accept. With a full disk, they end before the first new command, so a new leader's noop still fits.
+ */
 export function takenOf(state: RaftState, entries: readonly Entry[]): readonly Entry[] {
   if (state.room !== "none") return entries;
   const { log } = state;
@@ -27,7 +29,7 @@ export function takenOf(state: RaftState, entries: readonly Entry[]): readonly E
   return entries.slice(0, declined);
 }
 
-/** Does this follow on what was declined? Its leader knows where this log ends. */
+/** Whether the request follows declined entries. Its leader already knows where this log ends. */
 export function followsDeclined({ declinedTerm, currentTerm, log }: RaftState, request: AppendEntriesRequest): boolean {
   return declinedTerm === currentTerm && request.prevLogIndex > log.lastIndex;
 }

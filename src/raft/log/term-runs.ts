@@ -1,6 +1,6 @@
 /**
  * @module
- * The term of every entry of the whole log, as runs: a few numbers where entries themselves are on disk.
+ * The terms of all log entries, run-length encoded, so that they stay in memory while the entries are on disk.
  */
 
 import { assert, itemAt } from "../assert.ts";
@@ -8,7 +8,7 @@ import type { EntryId, LogIndex, Term, TermRun } from "../types.ts";
 
 /** Where the runs begin and end. Entries are those in (startIndex, lastIndex]. */
 export interface TermRuns {
-  /** The entry before the first one, by index and term; 0 and 0 on a whole log. */
+  /** The index and term of the entry before the first; both 0 if the log was never compacted. */
   startIndex: LogIndex;
   startTerm: Term;
   /** Ascending in both fields; empty when there are no entries. */
@@ -36,13 +36,13 @@ export function addTerm(log: TermRuns, id: EntryId): void {
   log.lastIndex = id.index;
 }
 
-/** Forgets the entries from `index` on. */
+/** Drops the entries from `index` on. */
 export function truncateTerms(log: TermRuns, index: LogIndex): void {
   while ((log.runs.at(-1)?.firstIndex ?? 0) >= index) log.runs.pop();
   log.lastIndex = index - 1;
 }
 
-/** Forgets the entries up to and with `index`. */
+/** Drops the entries up to and including `index`. */
 export function compactTerms(log: TermRuns, index: LogIndex): void {
   const term = termAt(log, index);
   assert(term !== null, "a log is compacted at one of its entries");

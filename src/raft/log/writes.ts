@@ -1,8 +1,8 @@
 /**
  * @module
- * What goes to the disk, what waits for it, and what an acknowledgement proves (Figure 2, persistent state).
+ * Disk writes, the messages that wait for them, and what an acknowledgement proves (Figure 2, persistent state).
  *
- * Hard state is compared with what was written last, here and nowhere else, so that no handler can forget it.
+ * The hard state is compared with the last written one only here, so that no handler can forget to persist it.
  */
 
 import { assert, itemAt } from "../assert.ts";
@@ -12,7 +12,7 @@ import type { RaftState } from "../state.ts";
 import type { EntryId, HardState, LogIndex, Term, WriteId } from "../types.ts";
 import { lastEntryId, sliceLog } from "./log.ts";
 
-/** Everything that is not handed to the disk yet, as one write; null when there is nothing. */
+/** Returns everything not yet sent to the disk as one write; null if there is nothing. */
 export function takeAppend(state: RaftState): Append | null {
   const { log, writes } = state;
   const hardState = changedHardState(state);
@@ -31,14 +31,15 @@ export function takeAppend(state: RaftState): Append | null {
   const snapshot = snapshotOnDisk(state);
   assert(snapshot === null || entries.length === 0, "nothing is appended while a snapshot is installed");
   const { term, index: lastIndex } = snapshot ?? lastEntryId(log);
-  // Behind a reset a write proves nothing of the log that is still in memory, and needs not of the one to come.
+  // A write that follows a reset proves nothing about the log still in memory, and the new log needs no proof.
   const coveredIndex = snapshot === null ? lastIndex : 0;
   writes.pending.push({ writeId, term, lastIndex, currentTerm, coveredIndex });
   return { writeId, term, lastIndex, hardState, entries };
 }
 
 /**
- * The messages that may leave now, in order. Called after `takeAppend`: what must wait for that write is kept.
+ * Returns the messages that may be sent now, in order. Call it after `takeAppend`: messages that depend on that write
+ * are held.
  */
 export function takeMessages(state: RaftState): Message[] {
   const { outbox, writes } = state;
@@ -49,16 +50,16 @@ export function takeMessages(state: RaftState): Message[] {
 }
 
 /**
- * Takes note that a write, and all before it, is durable. An acknowledgement proves only the entries that were not
- * overwritten after the write was handed out. By now, the same index may hold another term, or the same entry again, whose
- * own write is still to come.
+ * Records that a write, and all before it, is durable. An acknowledgement proves only the entries that were not
+ * overwritten after the write was issued. By now, an index may hold another term, or the same entry again with its own
+ * write pending.
  */
 export function notePersisted(
   state: RaftState,
   acknowledged: { readonly writeId: WriteId; readonly term: Term; readonly lastIndex: LogIndex },
 ): void {
   const { log, writes } = state;
-  assert(acknowledged.writeId <= writes.lastWriteId, "only writes that were handed out are acknowledged");
+  assert(acknowledged.writeId <= writes.lastWriteId, "only writes that were issued are acknowledged");
   while (writes.pending.length > 0 && itemAt(writes.pending, 0).writeId <= acknowledged.writeId) {
     const write = itemAt(writes.pending, 0);
     if (write.writeId === acknowledged.writeId) {
@@ -72,19 +73,19 @@ export function notePersisted(
   }
 }
 
-/** Are term and vote on disk, and all that was written before them? */
+/** Whether term and vote, and all earlier writes, are durable. */
 export function isHardStateDurable(state: RaftState): boolean {
   return changedHardState(state) === null && state.writes.pending.length === 0;
 }
 
-/** Entries from `index` on are overwritten: no write under way can prove them any more. */
+/** The entries from `index` on are overwritten, so no write in flight can make them durable. */
 export function uncoverPendingWrites(state: RaftState, index: LogIndex): void {
   for (const write of state.writes.pending) write.coveredIndex = Math.min(write.coveredIndex, index - 1);
 }
 
 /**
- * Where the log on disk ends for a write of now, when that is not where the one in memory does: at the snapshot that
- * is being installed. The reset goes to the disk after the write of its own turn, and before all later ones.
+ * The snapshot being installed, if the log on disk will end there for a write issued now; otherwise null. The reset
+ * reaches the disk after the write from the same `collect`, and before all later writes.
  */
 function snapshotOnDisk({ installing, outbox }: RaftState): EntryId | null {
   if (installing === null || outbox.installSnapshot !== null) return null;
@@ -110,7 +111,7 @@ function releaseHeld(state: RaftState): Message[] {
   return ready;
 }
 
-/** Moves messages to those that are ready, or to those held until `writeId` is durable. */
+/** Moves `messages` to `ready`, or holds them until `writeId` is durable. */
 function hold(state: RaftState, messages: Message[], writeId: WriteId, ready: Message[]): void {
   const { writes } = state;
   const isDurable = writeId <= writes.persistedWriteId;

@@ -1,7 +1,7 @@
 /**
  * @module
- * How one configuration becomes the next (§6, dissertation §4.1, §4.3): pure functions of a configuration and
- * a change, with every check that keeps the quorums of neighbours overlapping.
+ * Configuration changes (§6, dissertation §4.1, §4.3): pure functions of a configuration and a change, with the checks
+ * that keep the quorums of consecutive configurations overlapping.
  */
 
 import type { Configuration, ConfigurationChange, ConfigurationStep, Member, NodeId } from "../types.ts";
@@ -10,7 +10,7 @@ export type ChangeOutcome =
   | { readonly kind: "changed"; readonly configuration: Configuration }
   | { readonly kind: "refused"; readonly reason: "lastVoter" | "invalidConfiguration"; readonly detail: string };
 
-/** A configuration while its steps are being taken. */
+/** A mutable configuration to which steps are applied. */
 interface Draft {
   readonly voters: Set<NodeId>;
   readonly votersOutgoing: ReadonlySet<NodeId>;
@@ -21,7 +21,7 @@ interface Draft {
   revoked: readonly NodeId[];
 }
 
-/** Of a configuration that names no level. */
+/** The cluster version of a configuration that names none. */
 const firstLevel = 1;
 
 export function levelOf({ level = firstLevel }: Configuration): number {
@@ -47,14 +47,14 @@ export function memberIds(configuration: Configuration): NodeId[] {
   return sorted(new Set([...voters, ...votersOutgoing, ...learners, ...learnersNext]));
 }
 
-/** Empty when the configuration does not know it, or does not have the member. */
+/** Empty if the incarnation is unknown or the node is not a member. */
 export function incarnationOf({ members }: Configuration, nodeId: NodeId): string {
   return members[nodeId]?.incarnation ?? "";
 }
 
 /**
- * What the change makes of the configuration; refused changes say why. Steps about ids that are not there
- * are taken as no-ops, so that a committed entry can never end a node: `refusalOf` is stricter.
+ * Applies the change, or returns why it is rejected. Steps for unknown ids are no-ops, so that a committed entry can
+ * never stop a node. `validateChange` is stricter.
  */
 export function tryChange(configuration: Configuration, change: ConfigurationChange): ChangeOutcome {
   const { steps, transition, level } = change;
@@ -64,16 +64,16 @@ export function tryChange(configuration: Configuration, change: ConfigurationCha
   return enterJoint(configuration, { steps, autoLeave: transition !== "jointExplicit" });
 }
 
-/** The configuration after an applied change; as it was when the change cannot follow it. */
+/** The configuration after an applied change; unchanged if the change is invalid. */
 export function changed(configuration: Configuration, change: ConfigurationChange): Configuration {
   const outcome = tryChange(configuration, change);
   return outcome.kind === "changed" ? outcome.configuration : configuration;
 }
 
 /**
- * Why the change must not be appended now; null if it may. Stricter than `tryChange`: it refuses unknown ids, and voters that
- * are added as learners. Otherwise a node that joins twice, at two nodes, could lose the vote that it got meanwhile. To take
- * a vote away on purpose, remove the voter first, in the same change.
+ * Returns why the change must not be appended now, or null. Stricter than `tryChange`: it rejects unknown ids, and
+ * voters that are added as learners. Otherwise a node that joins twice, through two nodes, could lose the vote that it
+ * got in between. To demote a voter on purpose, remove it first in the same change.
  */
 export function refusalOf(
   configuration: Configuration,
@@ -95,8 +95,8 @@ export function refusalOf(
 }
 
 /**
- * Would the step put another incarnation in a voter's place? Quorums before and after it would count the same id for
- * two servers, and need not overlap. The voter is removed first, and the new one is added when that is applied.
+ * Whether the step would give a voter another incarnation. Quorums before and after it would count two servers under
+ * one id, and might not overlap. The voter must be removed first, and the new one added after that is applied.
  */
 function replacesVoter(configuration: Configuration, step: ConfigurationStep): boolean {
   if (step.kind === "remove" || !isVoter(configuration, step.nodeId)) return false;
@@ -108,10 +108,10 @@ function removes(nodeId: NodeId): (step: ConfigurationStep) => boolean {
   return (step) => step.kind === "remove" && step.nodeId === nodeId;
 }
 
-/** A level is never lowered: what was written at it stays in logs and snapshots. */
+/** The cluster version never decreases, because data in its formats stays in logs and snapshots. */
 function raised(configuration: Configuration, level: number): ChangeOutcome {
   return level <= levelOf(configuration)
-    ? invalid("the cluster is at that level already")
+    ? invalid("the cluster is at that cluster version already")
     : { kind: "changed", configuration: { ...configuration, level } };
 }
 
@@ -127,7 +127,7 @@ export function simple(configuration: Configuration, steps: readonly Configurati
   return { kind: "changed", configuration: configurationOf(draft, false) };
 }
 
-/** The present voters become the outgoing half; the steps are taken on the incoming one (§6). */
+/** The current voters become the outgoing half, and the steps are applied to the incoming half (§6). */
 export function enterJoint(
   configuration: Configuration,
   { steps, autoLeave }: { readonly steps: readonly ConfigurationStep[]; readonly autoLeave: boolean },
@@ -155,7 +155,7 @@ export function leaveJoint(configuration: Configuration): ChangeOutcome {
   return { kind: "changed", configuration: configurationOf(draft, false) };
 }
 
-/** A step about the empty id is a no-op: entries of that form exist where a change was abandoned. */
+/** A step with an empty id is a no-op. Abandoned changes leave entries of that form. */
 function take(draft: Draft, step: ConfigurationStep): void {
   if (step.nodeId === "") return;
   draft.revoked = revokedAfter(draft.revoked, step);
@@ -179,7 +179,7 @@ function take(draft: Draft, step: ConfigurationStep): void {
   }
 }
 
-/** A voter that is made a learner stays one: its standing must not promote it again. */
+/** A demoted voter gets the intended role `learner`, so that it is not promoted again. */
 function makeLearner(draft: Draft, nodeId: NodeId, member: Member): void {
   const demoted = draft.voters.delete(nodeId) || draft.learnersNext.has(nodeId);
   draft.members[nodeId] = demoted ? { ...member, standing: "learner" } : member;
@@ -233,10 +233,10 @@ function sorted(nodeIds: ReadonlySet<NodeId>): NodeId[] {
 // The ids of removed nodes whose certificates grant nothing. The list is part of the configuration, so it changes at one
 // index of the log on every node, and snapshots carry it. The core only maintains it; the actors enforce it.
 
-/** The cluster level from which a removal may revoke. */
+/** The first cluster version in which a removal may revoke. */
 export const revocationLevel = 5;
 
-/** Beyond this many ids, the oldest is dropped. Part of level 5: every node must compute the same list. */
+/** Beyond this many ids, the oldest is dropped. Part of cluster version 5: every node must compute the same list. */
 export const revokedMax = 1024;
 
 export function isRevoked({ revoked }: Configuration, nodeId: NodeId): boolean {

@@ -1,11 +1,12 @@
 /**
  * @module
- * Which server an id stands for. Ids are used again: a member that has lost its data directory comes back under its id
- * with a new one, and the old process may still run. So a server, in the paper's sense, is an id and an incarnation,
- * the name of its data directory.
+ * Identifies the server behind an id. Ids are reused: a member that has lost its data directory returns under the same
+ * id with a new one, while the old process may still run. So a server, in the paper's sense, is an id plus an
+ * incarnation, the id of its data directory.
  *
- * As from servers outside the configuration (dissertation §4.1), what a leader or a candidate asks is taken from any
- * incarnation. All else counts for the member, or is answered to it, and is taken from the member's own alone.
+ * As with servers outside the configuration (dissertation §4.1), requests of leaders and candidates are accepted from
+ * any incarnation. Every other message counts for the member or causes a response to it, so it is accepted only from
+ * the member's own incarnation.
  */
 
 import type { Message } from "../message.ts";
@@ -15,7 +16,7 @@ import type { RaftState } from "../state.ts";
 import type { NodeId } from "../types.ts";
 import { incarnationOf, isVoter } from "./configuration.ts";
 
-/** Is the message to be taken from a process of that incarnation? An empty one is not known, and trusted. */
+/** Whether to accept the message from that incarnation. An empty incarnation is unknown, and is trusted. */
 export function isTakenFrom(state: RaftState, message: Message, incarnation: string): boolean {
   return incarnation === "" || isForAnybody(message) || speaksFor(state, message.from, incarnation);
 }
@@ -29,8 +30,9 @@ export function speaksFor(state: RaftState, nodeId: NodeId, incarnation: string)
 }
 
 /**
- * Has this node itself a vote, as far as it knows? In an old configuration, its id may stand for the server before it. The
- * founder's first entry even makes that the only voter: who took itself for it would elect itself.
+ * Whether this node is a voter, as far as it knows. In an old configuration, its id may refer to an earlier
+ * incarnation. The bootstrap entry may even make that one the only voter, and a node that ignored the difference would
+ * elect itself.
  */
 export function isVoterItself({ id, options, configuration }: RaftState): boolean {
   const [known, own] = [incarnationOf(configuration, id), options.incarnation ?? ""];
@@ -41,16 +43,16 @@ export function isVoterItself({ id, options, configuration }: RaftState): boolea
 export interface Server {
   /** Empty: not known. */
   readonly incarnation: string;
-  /** The highest level that it reads (`level.ts`); 0: not known. */
+  /** The highest cluster version that it supports (`cluster-version.ts`); 0: unknown. */
   readonly levelMax: number;
 }
 
 /**
- * A leader learns who answers for a member, from messages that `isTakenFrom` lets through.
+ * On a leader, records which process acts for a member, from messages that pass `acceptsFrom`.
  *
- * Where the configuration does not say which incarnation a member has, it keeps to the first that answers: what one has
- * in its log must never count for another. What the member reads is what its last process says, which may be an older
- * release than the one before.
+ * If the configuration names no incarnation, the first one to respond is pinned, because one incarnation's log must
+ * never count for another. The supported cluster version is that of the latest process, which may be an older release
+ * than the one before.
  */
 export function learnServer(state: RaftState, message: Message, { incarnation, levelMax }: Server): void {
   if (state.role !== "leader" || isForAnybody(message)) return;

@@ -1,10 +1,10 @@
 /**
  * @module
- * The cluster's level: which entries, messages and snapshots all of its members can read.
+ * The cluster version: which entries, messages and snapshots all members can read.
  *
- * A new format needs a new level. It is written only once the cluster is at that level, so that nodes of neighbouring
- * releases work together, and a cluster is upgraded node by node. The level is part of the configuration: it changes at
- * one place of the log, and snapshots carry it.
+ * A new format needs a new cluster version, and is written only once the cluster has reached it. So nodes of
+ * consecutive releases work together, and a cluster is upgraded node by node. The version is part of the configuration:
+ * it changes at one log index, and snapshots carry it.
  */
 
 import type { Message } from "../message.ts";
@@ -12,8 +12,8 @@ import type { RaftState } from "../state.ts";
 import { levelOf } from "./configuration.ts";
 
 /**
- * The level to which a leader raises the cluster; null while it stays where it is. Every member counts, learners and
- * absent ones too: none may come back to entries that it cannot read. Each has to have answered this leader.
+ * The version to which a leader should raise the cluster, or null. Every member counts, including learners and
+ * unreachable ones, so that none returns to entries that it cannot read. Each must have responded to this leader.
  */
 export function nextLevel({ id, configuration, options, progress }: RaftState): number | null {
   let level = options.levelMax;
@@ -22,8 +22,9 @@ export function nextLevel({ id, configuration, options, progress }: RaftState): 
 }
 
 /**
- * Can this node read these entries, and what may follow on them? A member that went back to an older release may be
- * sent a raise that was made before the leader learned of that. It takes none of it, and so nothing that comes behind.
+ * Whether this node can read these entries and those that may follow. A member that was downgraded may receive a
+ * version increase from before the leader learned of the downgrade. It drops that append, and so accepts nothing after
+ * it.
  */
 export function canRead({ options }: RaftState, message: Message): boolean {
   if (message.kind !== "appendEntriesRequest") return true;

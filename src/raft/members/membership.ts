@@ -1,6 +1,7 @@
 /**
  * @module
- * Members come and go (§6, dissertation §4): what an applied change does, and what a leader changes by itself.
+ * Membership changes (§6, dissertation §4): the effects of an applied change, and the changes that a leader makes
+ * automatically.
  */
 
 import { bytesBetweenAtMost } from "../log/log-weight.ts";
@@ -20,13 +21,13 @@ import { nextLevel } from "./level.ts";
 const catchUpEntriesMax = 1000;
 const catchUpBytesMax = 2 * 1024 * 1024;
 
-/** An entry that changes members is applied: from now on its configuration counts. */
+/** Makes the configuration of an applied membership change take effect. */
 export function onConfigurationApplied(state: RaftState, change: ConfigurationChange): void {
   const configuration = changed(state.configuration, change);
   if (configuration !== state.configuration) switchConfiguration(state, configuration);
 }
 
-/** Goes over to a configuration, with all that it means for who leads and who is sent to. */
+/** Switches to a configuration, and updates the role and the replication targets. */
 export function switchConfiguration(state: RaftState, configuration: Configuration): void {
   state.configuration = configuration;
   state.configurationChanged = true;
@@ -40,7 +41,7 @@ export function switchConfiguration(state: RaftState, configuration: Configurati
     advanceCommit(state);
     if (state.transferee !== null && !isVoter(configuration, state.transferee)) state.transferee = null;
   } else if (state.role !== "follower" && !votes) {
-    note(state, "campaigns no more: it is no voter");
+    note(state, "stops campaigning: it is not a voter");
     becomeFollower(state, state.currentTerm, null);
   }
 }
@@ -48,16 +49,16 @@ export function switchConfiguration(state: RaftState, configuration: Configurati
 /** Why a change must not be appended now; null when it may. */
 export function changeRefusal(state: RaftState, change: ConfigurationChange): ProposalRefusal | null {
   if (isChangePending(state)) return "configurationPending";
-  // Only a leader knows what all members read.
+  // Only the leader itself raises the cluster version, since only it knows what all members support.
   if (change.level !== undefined) return "invalidConfiguration";
-  // What is joint has to be left first, by a change without steps.
+  // A joint configuration must be left first, by a change without steps.
   if (isJoint(state.configuration) && change.steps.length > 0) return "configurationPending";
   return refusalOf(state.configuration, change);
 }
 
 /**
- * Leaves a joint configuration, raises the level, names a voter's directory, or promotes a learner that has caught up: one
- * change at the most.
+ * Appends at most one change: leaves a joint configuration, raises the cluster version, records a voter's incarnation,
+ * or promotes a learner that has caught up.
  */
 export function changeByItself(state: RaftState): void {
   if (state.role !== "leader" || state.transferee !== null || state.leavingIndex > 0) return;
@@ -85,8 +86,8 @@ function isChangePending(state: RaftState): boolean {
 }
 
 /**
- * The first voter whose directory the configuration does not name, and that can keep up with the log. Nobody remembers what
- * such a disk held, so an old copy of it would vote. Older releases could promote a member without naming its directory.
+ * An update for the first caught-up voter that has no incarnation in the configuration. No peer record is kept for such
+ * a disk, so an old copy of it could vote. Older releases could promote a member without recording its incarnation.
  */
 function nextNaming(state: RaftState): ConfigurationStep | null {
   for (const nodeId of state.configuration.voters) {
@@ -98,7 +99,7 @@ function nextNaming(state: RaftState): ConfigurationStep | null {
   return null;
 }
 
-/** Empty when the member does not keep up, or has not said which directory it runs on. */
+/** Empty if the member has not caught up or has not reported its incarnation. */
 function directoryThatKeepsUp(state: RaftState, nodeId: NodeId): string {
   if (nodeId === state.id) return state.options.incarnation ?? "";
   const progress = progressOfMember(state, nodeId);
@@ -112,7 +113,7 @@ function nextPromotion(state: RaftState): ConfigurationStep | null {
     if (member === undefined || member.standing !== "voter") continue;
     const progress = progressOfMember(state, nodeId);
     if (progress === undefined || !hasCaughtUp(state, progress)) continue;
-    // What a voter acknowledges is lost with its directory: from now on the cluster knows which one that is.
+    // A voter's acknowledgements depend on its data directory, so the promotion records its incarnation.
     return { kind: "addVoter", nodeId, member: { ...member, incarnation: progress.incarnation } };
   }
   return null;
@@ -128,8 +129,8 @@ function hasCaughtUp({ log }: RaftState, progress: Progress): boolean {
 }
 
 /**
- * What a leader knows of the members of a configuration. Those that stay keep their progress. New ones are probed at the
- * end of the log, and so is a member that has another incarnation now.
+ * A leader's progress list for a new configuration. Remaining members keep their progress. New members, and members
+ * with a new incarnation, are probed at the end of the log.
  */
 export function recounted(
   configuration: Configuration,
@@ -144,22 +145,22 @@ export function recounted(
       return kept;
     }
     const progress = createProgress({ id: nodeId, incarnation }, Math.max(from.lastIndex, 1), from.window);
-    // It counts as heard until the next check, lest a new member cost the leader its quorum.
+    // It counts as active until the next check, so that a new member does not cost the leader its quorum.
     progress.recentActive = true;
     makeDue(progress, "entries");
     return progress;
   });
 }
 
-/** Not known yet, and known now, is the same one. */
+/** An unknown (empty) incarnation matches any other. */
 function isSameServer(before: string, now: string): boolean {
   return before === "" || now === "" || before === now;
 }
 
 /**
- * This leader is no voter any more. It leads on, without taking proposals, until an entry from after that is
- * committed by the voters that remain (dissertation §4.2.2): those then know that the change is committed.
- * Left before that, they would still need the vote of the one that left, whose log may be longer than theirs.
+ * Called when this leader is no longer a voter. It keeps leading, without accepting proposals, until the remaining
+ * voters commit a later entry (dissertation §4.2.2), which tells them that the change is committed. If it left earlier,
+ * they would still need its vote, and its log may be longer than theirs.
  */
 function beginLeaving(state: RaftState): void {
   if (state.leavingIndex > 0) return;
@@ -168,13 +169,15 @@ function beginLeaving(state: RaftState): void {
   state.farewellIndex = state.log.lastIndex;
 }
 
-/** Steps down when those that remain can do without this leader, and lets the best successor begin at once. */
+/**
+ * Steps down once the remaining voters no longer need this leader, and tells the best successor to campaign at once.
+ */
 export function leaveWhenDone(state: RaftState): void {
   if (state.leavingIndex === 0 || state.log.commitIndex < state.leavingIndex) return;
   sendDueAppends(state);
   const { id, currentTerm: term } = state;
   const successor = bestSuccessor(state);
   if (successor !== null) send(state, { kind: "timeoutNowRequest", from: id, to: successor.id, term });
-  note(state, "leads no more: it is no voter, and the others have committed without it");
+  note(state, "steps down: it is not a voter, and the others have committed without it");
   becomeFollower(state, term, null);
 }

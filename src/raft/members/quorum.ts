@@ -1,6 +1,6 @@
 /**
  * @module
- * Majorities, and joint ones: what is decided must be decided by both halves (§6, dissertation §4.3).
+ * Majorities and joint majorities, where a decision needs both halves (§6, dissertation §4.3).
  */
 
 import { itemAt } from "../assert.ts";
@@ -13,7 +13,7 @@ type Halves = Pick<Configuration, "voters" | "votersOutgoing">;
 /** How far a node has acknowledged; undefined when it never has, which counts as 0. */
 type Acknowledged = (nodeId: NodeId) => number | undefined;
 
-/** The highest number that a majority has reached; Infinity when there is nobody to ask. */
+/** The highest number that a majority has reached; Infinity if there are no voters. */
 export function majorityReached(voters: readonly NodeId[], acknowledged: Acknowledged): number {
   if (voters.length === 0) return Number.POSITIVE_INFINITY;
   const reached: number[] = [];
@@ -29,7 +29,7 @@ export function quorumReached(halves: Halves, acknowledged: Acknowledged): numbe
     : Math.min(incoming, majorityReached(halves.votersOutgoing, acknowledged));
 }
 
-/** What the votes given so far decide; nobody to ask decides in favour. */
+/** The result of the votes so far. An empty set of voters counts as won. */
 export function majorityVote(voters: readonly NodeId[], votes: ReadonlyMap<NodeId, boolean>): VoteResult {
   if (voters.length === 0) return "won";
   let granted = 0;

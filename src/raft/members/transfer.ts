@@ -1,6 +1,6 @@
 /**
  * @module
- * Handing leadership to another voter (dissertation §3.10).
+ * Leadership transfer to another voter (dissertation §3.10).
  */
 
 import type { TransferRequest } from "../message.ts";
@@ -11,7 +11,7 @@ import { makeDue, type Progress } from "../replication/progress.ts";
 import type { RaftState } from "../state.ts";
 import type { NodeId } from "../types.ts";
 
-/** Asked at this node: a follower passes it to its leader, once. */
+/** Handles a local request. A follower forwards it to its leader, once. */
 export function onTransferLeadership(state: RaftState, transferee: NodeId): void {
   if (state.role === "leader") return beginTransfer(state, transferee);
   if (state.leaderId === null) return;
@@ -24,8 +24,8 @@ export function onTransferRequest(state: RaftState, request: TransferRequest): v
 }
 
 /**
- * Takes no more proposals until the target leads, or an election timeout has passed. Targets that cannot be
- * elected are ignored; another target takes the place of the one before.
+ * Rejects proposals until the target leads or an election timeout has passed. Targets that cannot be elected are
+ * ignored. A new target replaces the previous one.
  */
 export function beginTransfer(state: RaftState, transferee: NodeId): void {
   if (transferee === state.id || transferee === state.transferee) return;
@@ -38,7 +38,7 @@ export function beginTransfer(state: RaftState, transferee: NodeId): void {
   if (!completeTransfer(state, progress)) makeDue(progress, "always");
 }
 
-/** Lets the target campaign once its log is as long as the leader's; false when it is not, or another is meant. */
+/** Tells the target to campaign once its log matches the leader's. Returns false if it lags or is not the target. */
 export function completeTransfer(state: RaftState, progress: Progress): boolean {
   if (progress.id !== state.transferee || progress.matchIndex !== state.log.lastIndex) return false;
   giveLeaseAway(state);

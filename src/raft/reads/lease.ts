@@ -1,10 +1,10 @@
 /**
  * @module
- * Leases of leaders (dissertation §6.4.1). A node that answers a leader's heartbeat promises to elect no other for
- * `voteHoldMs`. A leader with the promises of a quorum answers reads alone, until a part of that time has passed.
+ * Leader leases (dissertation §6.4.1). A node that responds to a leader's heartbeat withholds its vote for
+ * `voteHoldMs`. While a quorum does so, the leader serves reads without confirmation, for a fraction of that time.
  *
- * All times are of the node's own monotonic clock, in milliseconds, as `clock` inputs bring them. Ticks would not do: none
- * comes while a process is paused, and several delayed ones may come at once.
+ * All times are milliseconds on the node's own monotonic clock, from `clock` inputs. Ticks are unsuitable: none arrives
+ * while a process is paused, and several delayed ones may arrive at once.
  */
 
 import { assert } from "../assert.ts";
@@ -14,10 +14,10 @@ import { hasCommittedInTerm, progressOfMember } from "../replication/commit.ts";
 import type { Lease, RaftState } from "../state.ts";
 import type { Term } from "../types.ts";
 
-/** Of a follower's word, so much is a leader's lease: their clocks may differ in rate by the rest. */
+/** The lease as a fraction of the vote hold. The rest allows for clock drift. */
 const leasePart = 0.9;
 
-/** Null without leases. A node that has been in a term may have given its word just before it ended. */
+/** Null without leases. A node that has been in any term may have started a vote hold just before it stopped. */
 export function createLease(options: RaftOptions, currentTerm: Term): Lease | null {
   if (options.voteHoldMs === 0) return null;
   const boundUntilMs = currentTerm === 0 ? 0 : Number.POSITIVE_INFINITY;
@@ -31,18 +31,18 @@ export function onClock({ lease, options }: RaftState, nowMs: number): void {
   if (lease.boundUntilMs === Number.POSITIVE_INFINITY) lease.boundUntilMs = nowMs + options.voteHoldMs;
 }
 
-/** The leader was heard: its lease may rest on this node. */
+/** Starts a vote hold after a message from the leader, whose lease may depend on this node. */
 export function bindVote({ lease, options }: RaftState): void {
   if (lease === null) return;
   lease.boundUntilMs = lease.nowMs === null ? Number.POSITIVE_INFINITY : lease.nowMs + options.voteHoldMs;
 }
 
-/** Has this node given its word to elect nobody, itself included, before now is over? */
+/** Whether this node must currently withhold its vote, even from itself. */
 export function isVoteBound({ lease }: RaftState): boolean {
   return lease !== null && (lease.nowMs ?? 0) < lease.boundUntilMs;
 }
 
-/** Before the heartbeats of a tick: what a quorum answers to them counts from now, when they are sent. */
+/** Called before a tick's heartbeats. A lease that their responses grant counts from now, the time of sending. */
 export function beginLeaseRound(state: RaftState): void {
   const { lease, reads, options } = state;
   if (lease === null || lease.nowMs === null) return;
@@ -54,22 +54,25 @@ export function beginLeaseRound(state: RaftState): void {
   lease.rounds.push({ round: reads.round, sentAtMs: lease.nowMs });
 }
 
-/** May this leader answer a read at its commit index without asking anybody? */
+/** Whether this leader may serve a read at its commit index without contacting other nodes. */
 export function holdsLease(state: RaftState): boolean {
   const { lease, configuration, options } = state;
   if (lease === null || lease.nowMs === null || lease.isGivenAway || !hasCommittedInTerm(state)) return false;
-  // By the members of now: a quorum of those shares one with every quorum that could elect.
+  // Uses the current configuration: its quorum overlaps every quorum that could elect a leader.
   const answered = quorumReached(configuration, (nodeId) => progressOfMember(state, nodeId)?.ackedRound);
   const newest = lease.rounds.findLast(({ round }) => round <= answered);
   return newest !== undefined && lease.nowMs < newest.sentAtMs + leaseMs(options);
 }
 
-/** Before a voter is told to campaign at once. What was told may arrive at any time, and the lease does not come back. */
+/**
+ * Called before a voter is told to campaign. That message may arrive at any later time, so the lease ends for this
+ * term.
+ */
 export function giveLeaseAway({ lease }: RaftState): void {
   if (lease !== null) lease.isGivenAway = true;
 }
 
-/** A term begins, or the lead is lost. */
+/** Called when a term starts or leadership is lost. */
 export function dropLease({ lease }: RaftState): void {
   if (lease === null) return;
   lease.rounds = [];

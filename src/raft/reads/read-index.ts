@@ -2,13 +2,13 @@
  * @module
  * Linearizable reads without a log entry (dissertation §6.4), from any node.
  *
- * A leader binds a read to its commit index when it is asked, and grants it when a quorum has answered a
- * round of heartbeats that began afterwards. All reads that wait when a round begins share it. Reads for which a lease
- * will do are granted at once while it holds.
+ * A leader binds a read to its commit index on arrival, and grants it when a quorum has responded to a heartbeat round
+ * that started afterwards. All reads that are waiting when a round starts share it. Lease reads are granted at once
+ * while the lease holds.
  *
- * A question can stand for an answer. A voter that asks in the leader's term has voted in no later term when it asks, which
- * is after the read began. If it and the leader are a quorum, no other leader had been elected by then. So the read has to
- * see no more than what is committed when the question arrives.
+ * A request can replace a heartbeat response. A voter that sends one in the leader's term has not voted in a later term
+ * by then, which is after the read started. If it and the leader form a quorum, no other leader had been elected. So
+ * the read only has to see what is committed when the request arrives.
  */
 
 import { assert } from "../assert.ts";
@@ -22,15 +22,15 @@ import type { LeaderRead, LocalRead, RaftState } from "../state.ts";
 import type { LogIndex, NodeId } from "../types.ts";
 import { holdsLease } from "./lease.ts";
 
-/** Election timeouts that a read of this node waits for an answer. */
+/** The number of election timeouts that a local read waits for a response. */
 const giveUpTimeouts = 2;
 
-/** A read asked at this node. */
+/** Handles a local read. */
 export function onReadIndex(state: RaftState, readId: number): void {
   askFor(state, readId, { byLease: false });
 }
 
-/** A read asked at this node for which the leader's lease will do; without one it is confirmed as any other. */
+/** Handles a local lease read. Without a lease, it is confirmed like any other read. */
 export function onLeaseRead(state: RaftState, readId: number): void {
   if (state.role !== "leader" || !holdsLease(state)) return askFor(state, readId, { byLease: true });
   grantHere(state, { readId, readIndex: state.log.commitIndex });
@@ -50,7 +50,7 @@ function askFor(state: RaftState, readId: number, { byLease }: { readonly byLeas
   else askLeader(state, read);
 }
 
-/** A read asked at another node. One that this node cannot take is asked again. */
+/** Handles another node's read. If this node cannot accept it, the sender retries. */
 export function onReadIndexRequest(state: RaftState, request: ReadIndexRequest | LeaseReadRequest): void {
   if (state.role !== "leader") return;
   const { from, readId } = request;
@@ -62,7 +62,7 @@ export function onReadIndexRequest(state: RaftState, request: ReadIndexRequest |
   if (!known) confirm(state, from, readId);
 }
 
-/** As above, but a lease answers at once. */
+/** Like `onReadIndexRequest`, but responds at once under a lease. */
 export function onLeaseReadRequest(state: RaftState, request: LeaseReadRequest): void {
   if (state.role !== "leader" || !holdsLease(state)) return onReadIndexRequest(state, request);
   const { from, readId: wireId } = request;
@@ -74,8 +74,8 @@ export function onReadIndexResponse(state: RaftState, response: ReadIndexRespons
 }
 
 /**
- * Asks again what no leader has answered: the question or its answer may be lost. What has waited for as long as an
- * election may take is given up, so that reads of which nobody wants to know any more do not gather.
+ * Resends reads that no leader has granted, since the request or the response may be lost. Rejects reads that have
+ * waited as long as an election may take, so that abandoned reads do not accumulate.
  */
 export function tickReads(state: RaftState): void {
   const { reads, options } = state;
@@ -90,25 +90,25 @@ export function tickReads(state: RaftState): void {
   if (isAnyGivenUp) giveUpReads(state, giveUpTicks);
 }
 
-/** A leader is known now: all reads of this node go to it. */
+/** Sends all local reads to the newly known leader. */
 export function askLeaderAgain(state: RaftState): void {
   for (const read of state.reads.local) askLeader(state, read);
 }
 
-/** The lead is lost: reads of this node wait for the next leader, others ask it themselves. */
+/** Called on losing leadership. Local reads wait for the next leader, and other nodes resend theirs. */
 export function dropConfirming(state: RaftState): void {
   state.reads.confirming = [];
 }
 
-/** The lead is won: reads of this node are its own to confirm. */
+/** Called on becoming leader: this node now confirms its local reads itself. */
 export function takeOverReads(state: RaftState): void {
   state.reads.confirming = [];
   for (const read of state.reads.local) confirm(state, state.id, read.wireId);
 }
 
 /**
- * Begins one round for all reads that wait for one. Once a turn, after all of its inputs, and before the heartbeats of a tick,
- * which are as good. The next heartbeats carry it.
+ * Starts one round for all waiting reads; the next heartbeats carry it. Called once per `collect`, and before a tick's
+ * heartbeats, which can serve as the round.
  */
 export function beginReadRound(state: RaftState): void {
   const { reads } = state;
@@ -125,7 +125,7 @@ export function beginReadRound(state: RaftState): void {
   grantConfirmed(state);
 }
 
-/** Grants all reads whose round a quorum has answered, its own answer included (dissertation §6.4, step 2). */
+/** Grants all reads whose round a quorum, including this node, has acknowledged (dissertation §6.4, step 2). */
 export function grantConfirmed(state: RaftState): void {
   const { confirming } = state.reads;
   if (confirming.length === 0) return;
@@ -141,7 +141,7 @@ export function grantConfirmed(state: RaftState): void {
   for (const progress of state.progress) progress.isReadSpare = progress.ackedRound < round;
 }
 
-/** The question came in the present term, or `settleTerm` would have kept it from here. */
+/** The request has the current term, since `checkTerm` filters out all others. */
 function isConfirmedByAsking(state: RaftState, from: NodeId): boolean {
   const { options, configuration, id } = state;
   if (options.readConfirmation !== "asker" || !hasCommittedInTerm(state)) return false;

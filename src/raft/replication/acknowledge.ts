@@ -1,11 +1,11 @@
 /**
  * @module
- * What a follower says of its log (Figure 2, AppendEntries RPC, results), and how far it lets its log run ahead of its state
+ * A follower's acknowledgements (Figure 2, AppendEntries RPC, results), and how far its log may run ahead of its state
  * machine.
  *
- * A follower whose state machine lags too far says no more than it has said before, until that has caught up. Its leader sends
- * no more than a window then. If the quorum needs this node, commits go at the pace of its state machine. Otherwise, all would
- * wait for what has piled up there as soon as it leads.
+ * A follower whose state machine lags too far acknowledges nothing new until that has caught up. Its leader then sends
+ * at most one window. If the quorum needs this node, commits proceed at the pace of its state machine. Otherwise all
+ * clients would wait for its backlog as soon as it became leader.
  */
 
 import { appliableIndex } from "../log/log.ts";
@@ -26,8 +26,9 @@ export function noteLeaderCommit({ acknowledged }: RaftState, leaderCommit: LogI
 }
 
 /**
- * Says, once all of it is durable, that the log equals the leader's up to `matchIndex`; while the state lags, no more than
- * before. The first answer to a leader says all. Otherwise, it would send again what is here, or a snapshot.
+ * Reports, once everything is durable, that the log matches the leader's up to `matchIndex`. While the state machine
+ * lags, it reports no more than before. The first response to a leader is never capped, or the leader would resend
+ * entries or send a snapshot.
  */
 export function acknowledge(state: RaftState, to: NodeId, matchIndex: LogIndex): void {
   const { acknowledged } = state;
@@ -37,14 +38,14 @@ export function acknowledge(state: RaftState, to: NodeId, matchIndex: LogIndex):
 }
 
 /**
- * The leader has sent a snapshot, since it has no entries any more that follow on what it was told: this log holds all of it,
- * and says so however far the state lags. Otherwise, the next snapshot would follow at once.
+ * Acknowledges a snapshot that this log already covers, however far the state machine lags. The leader sent it because
+ * it has compacted the entries after the reported index, and would otherwise send another at once.
  */
 export function acknowledgeSnapshot(state: RaftState, to: NodeId): void {
   tell(state, to, Math.max(state.acknowledged.toldIndex, state.log.commitIndex));
 }
 
-/** The state machine has come further: what was held back is said once it lags no more. */
+/** Called when the state machine advances. Sends the withheld acknowledgement once it has caught up. */
 export function acknowledgeRest(state: RaftState): void {
   const { acknowledged, leaderId, role } = state;
   const { matchIndex, toldIndex } = acknowledged;
@@ -53,13 +54,13 @@ export function acknowledgeRest(state: RaftState): void {
 }
 
 /**
- * Only what is known to be committed counts: the state machine gets there by itself, whatever the leader hears. So nobody
- * waits for an answer that waits for them.
+ * Counts only entries known to be committed, which the state machine can apply without the leader. So withholding
+ * acknowledgements cannot deadlock.
  *
- * While a new leader may need this node, only entries of its term count. It knows what is committed, and can grant reads, only
- * when a quorum has all that came before (§8). That must not take as long as a state machine that lags, or stands still.
- * Otherwise all terms count, or a backlog would build up here that the leader cannot see: it would promote this node too
- * early, and not help it to catch up (`throttle.ts`).
+ * While a new leader may need this node, only entries of its term count. The leader knows the commit index, and can
+ * grant reads, only once a quorum has all earlier entries (§8), and that must not wait for a slow or stalled state
+ * machine. Otherwise all terms count, or a backlog would build up that the leader cannot see: it would promote this
+ * node too early, and not help it to catch up (`throttle.ts`).
  */
 function isStateBehind(state: RaftState): boolean {
   const { currentTerm, log, options } = state;
@@ -71,7 +72,7 @@ function isStateBehind(state: RaftState): boolean {
   return run?.term === currentTerm && isBehind(run.firstIndex - 1);
 }
 
-/** The leader may count this node as a voter before its promotion is applied here, or found by the scan at the start. */
+/** The leader may count this node as a voter before its promotion is applied here or found by the boot scan. */
 function mayBeVoter({ id, configuration, log, bootScan }: RaftState): boolean {
   if (isVoter(configuration, id) || bootScan !== null) return true;
   return log.changes.some(({ change }) => change.steps.some((step) => step.kind === "addVoter" && step.nodeId === id));

@@ -1,6 +1,6 @@
 /**
  * @module
- * What a leader learns from its followers' answers (§5.3; Figure 2, rules for leaders).
+ * How a leader handles its followers' responses (§5.3; Figure 2, rules for leaders).
  */
 
 import { lastEntryAtOrBelowTerm } from "../log/term-runs.ts";
@@ -41,7 +41,7 @@ export function onAppendEntriesRejected(state: RaftState, answer: AppendEntriesR
   const progress = heardFrom(state, answer.from);
   if (progress === undefined) return;
   const { prevLogIndex, hint } = answer;
-  // Of the leader's log, too, only what is not of a later term than the hint can be where they meet.
+  // The logs can match only at an entry of the leader whose term is not above the hint's.
   const probe = hint.term === 0 ? hint : lastEntryAtOrBelowTerm(state.log, hint.index, hint.term);
   if (!stepBack(progress, prevLogIndex, probe.index)) return;
   note(state, `${answer.from} does not hold entry ${prevLogIndex} of this log: the next try is at ${probe.index}`);
@@ -49,11 +49,11 @@ export function onAppendEntriesRejected(state: RaftState, answer: AppendEntriesR
   makeDue(progress, "always");
 }
 
-/** Any answer to a heartbeat says that messages arrive again: a probe or a full window is tried anew. */
+/** Any heartbeat response shows that messages arrive again, so a probe or a full window is retried. */
 export function onHeartbeatResponse(state: RaftState, answer: HeartbeatResponse): void {
   const progress = heardFrom(state, answer.from);
   if (progress === undefined) return;
-  // Reads make heartbeats of their own, many between two ticks: the same entries would go with each.
+  // Reads cause many heartbeats between two ticks. Without this check, each would resend the same entries.
   if (progress.mayRetry) {
     progress.mayRetry = false;
     progress.paused = false;
@@ -64,7 +64,9 @@ export function onHeartbeatResponse(state: RaftState, answer: HeartbeatResponse)
   grantConfirmed(state);
 }
 
-/** The member is alive. Undefined when this node does not lead, or no longer counts the sender. */
+/**
+ * Marks the sender as active and returns its progress. Undefined if this node is not leader or the sender not a member.
+ */
 function heardFrom(state: RaftState, nodeId: string): Progress | undefined {
   if (state.role !== "leader") return undefined;
   const progress = progressOfMember(state, nodeId);

@@ -1,6 +1,6 @@
 /**
  * @module
- * How a follower takes a leader's entries (§5.3; Figure 2, AppendEntries RPC, receiver).
+ * How a follower accepts a leader's entries (§5.3; Figure 2, AppendEntries RPC, receiver).
  */
 
 import { assert, itemAt } from "../assert.ts";
@@ -21,7 +21,7 @@ import { followCommit } from "./commit.ts";
 
 export function onAppendEntriesRequest(state: RaftState, request: AppendEntriesRequest): void {
   hearLeader(state, request.from);
-  // The log is being replaced by a snapshot, and nothing may touch it before it is.
+  // The log must not change while a snapshot replaces it.
   if (state.installing !== null) return;
   const { log } = state;
   assertContiguous(request);
@@ -40,8 +40,8 @@ export function onAppendEntriesRequest(state: RaftState, request: AppendEntriesR
 }
 
 /**
- * The request without the entries that are known to be committed here, if others follow. A leader begins with those as long as
- * it was told of less (`acknowledge.ts`): it would never get further if the others were not taken.
+ * Removes the entries known to be committed here from the request, if others follow. A leader starts with such entries
+ * while acknowledgements are withheld (`acknowledge.ts`), and would never advance if the rest were dropped.
  */
 function beyondCommitted({ log }: RaftState, request: AppendEntriesRequest): AppendEntriesRequest {
   const { prevLogIndex, entries } = request;
@@ -51,10 +51,10 @@ function beyondCommitted({ log }: RaftState, request: AppendEntriesRequest): App
   return { ...request, prevLogIndex: index, prevLogTerm: term, entries: entries.slice(known) };
 }
 
-/** Heartbeats prove nothing about the log, so that their commit index is one the leader knows to be there. */
+/** A heartbeat proves nothing about the log, so its commit index is one that the leader knows this follower to have. */
 export function onHeartbeatRequest(state: RaftState, request: HeartbeatRequest): void {
   const { from, term, leaderCommit, readRound } = request;
-  // It is never told of more than it has acknowledged.
+  // `leaderCommit` never exceeds what this node has acknowledged, so the log must have lost entries.
   if (state.installing === null && leaderCommit > state.log.lastIndex) {
     return noticeLoss(state, from, { term, index: leaderCommit });
   }
@@ -63,12 +63,12 @@ export function onHeartbeatRequest(state: RaftState, request: HeartbeatRequest):
   send(state, { kind: "heartbeatResponse", from: state.id, to: from, term: state.currentTerm, readRound });
 }
 
-/** A message that only the leader of this term sends has come (§5.2: candidates give way to it). */
+/** Handles any message that only the current term's leader sends. A candidate becomes its follower (§5.2). */
 export function hearLeader(state: RaftState, leaderId: NodeId): void {
   assert(state.role !== "leader", "at most one leader is elected in a term (§5.2)");
   assert(state.leaderId === null || state.leaderId === leaderId, "at most one leader is elected in a term (§5.2)");
   if (state.role !== "follower") {
-    note(state, `campaigns no more: ${leaderId} leads term ${state.currentTerm}`);
+    note(state, `stops campaigning: ${leaderId} leads term ${state.currentTerm}`);
     becomeFollower(state, state.currentTerm, leaderId);
   } else if (state.leaderId === null) {
     followLeader(state, leaderId);
@@ -79,8 +79,8 @@ export function hearLeader(state: RaftState, leaderId: NodeId): void {
 }
 
 /**
- * Says where the logs may still meet: the last entry at or below the leader's previous one whose term is not
- * above that one's (§5.3, the optimisation at its end).
+ * Rejects with a hint of where the logs may match: the last entry at or below `prevLogIndex` whose term is not above
+ * `prevLogTerm` (§5.3, the optimisation at its end).
  */
 function reject(state: RaftState, { from, prevLogIndex, prevLogTerm }: AppendEntriesRequest): void {
   const { log } = state;
@@ -89,7 +89,7 @@ function reject(state: RaftState, { from, prevLogIndex, prevLogTerm }: AppendEnt
   sendAfterWrite(state, { kind: "appendEntriesRejected", from: id, to: from, term, prevLogIndex, hint });
 }
 
-/** Overwrites from the first entry that conflicts, and never what matches: the request may be an old one. */
+/** Overwrites from the first conflicting entry on. Matching entries stay, because the request may be an old one. */
 function takeEntries(state: RaftState, entries: readonly Entry[]): void {
   const { log } = state;
   let position = 0;

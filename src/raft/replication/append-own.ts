@@ -1,6 +1,6 @@
 /**
  * @module
- * A leader's own entries: the only place where entries come into being (Figure 2, rules for leaders).
+ * Appends a leader's own entries (Figure 2, rules for leaders). Apart from bootstrap, only this file creates entries.
  */
 
 import { assert } from "../assert.ts";
@@ -23,7 +23,7 @@ export function appendCommands(state: RaftState, commands: readonly Uint8Array[]
   sendToAll(state);
 }
 
-/** A change of members; the next must wait until this one is applied. */
+/** Appends a membership change. The next one must wait until this one is applied. */
 export function appendConfiguration(state: RaftState, change: ConfigurationChange): void {
   const { log, currentTerm: term } = state;
   append(state, { kind: "configuration", term, index: log.lastIndex + 1, time: clusterTime(state), change });
@@ -41,7 +41,7 @@ function sendToAll(state: RaftState): void {
   for (const progress of state.progress) makeDue(progress, "always");
 }
 
-/** Milliseconds: goes on from the last entry's time when this leader was elected, by ticks alone. */
+/** The cluster time in milliseconds: the last entry's time when this leader was elected, plus the ticks since. */
 export function clusterTime(state: RaftState): ClusterTime {
   return state.electedAt + state.ticksSinceElected * state.options.tickMs;
 }

@@ -1,10 +1,10 @@
 /**
  * @module
- * When a follower hears of a commit: by an append of its own, or with entries that come anyway.
+ * Decides whether a follower learns of a commit from an empty append or with the next entries.
  *
- * An append without entries costs a follower as many wake-ups as one with them, and its answer costs the leader another.
- * While proposals follow each other closely, the next entries bring the news a moment later for nothing. Should none come,
- * the next heartbeat does.
+ * An empty append costs a follower as many wake-ups as one with entries, and its response costs the leader another.
+ * While proposals follow each other closely, the next entries carry the commit index shortly afterwards at no cost. If
+ * none come, the next heartbeat does.
  */
 
 import type { AppendPace, RaftState } from "../state.ts";
@@ -12,11 +12,11 @@ import type { LogIndex, NodeId } from "../types.ts";
 import { inflightMessages } from "./inflights.ts";
 import { makeDue, type Progress, wantsCommit } from "./progress.ts";
 
-/** Appends that followed each other at this distance or less, in milliseconds on average, are taken to go on so. */
+/** If appends were at most this many milliseconds apart on average, the next is expected soon. */
 const gapMsMax = 25;
-/** Where heartbeats are further apart, in milliseconds, the news of what is committed last would be late. */
+/** With a longer heartbeat interval, in milliseconds, followers would learn of the last commit too late. */
 const heartbeatMsMax = 250;
-/** A member that has asked will probably ask again: this many appends are not deferred for it. */
+/** A member that has sent a request will probably send another, so this many appends to it are not deferred. */
 const promptAppends = 4;
 
 export function noPace(): AppendPace {
@@ -32,7 +32,7 @@ export function tickPace({ pace }: RaftState): void {
   pace.turns = 0;
 }
 
-/** Somebody at the member waits until it hears that entries up to `index` are committed. */
+/** Records that a client of the member waits for the entries up to `index` to commit. */
 export function expectCommit(state: RaftState, memberId: NodeId, index: LogIndex): void {
   const progress = state.progress.find(({ id }) => id === memberId);
   if (progress === undefined) return;
@@ -41,7 +41,7 @@ export function expectCommit(state: RaftState, memberId: NodeId, index: LogIndex
   makeDue(progress, noticeDue(state, progress));
 }
 
-/** What a member that has not heard of the newest commit is to be sent. */
+/** What to send to a member that may not know the latest commit index. */
 export function noticeDue(state: RaftState, progress: Progress): "entries" | "always" {
   const { log, options } = state;
   if (!wantsCommit(progress, log.commitIndex)) return "entries";
@@ -50,7 +50,9 @@ export function noticeDue(state: RaftState, progress: Progress): "entries" | "al
   return hasToAnswer || mayRide(state, progress) ? "entries" : "always";
 }
 
-/** Are entries near that may bring the news, and does nobody there wait for it? */
+/**
+ * Whether the commit index can wait for the next entries: they are expected soon, and no client of the member needs it.
+ */
 export function mayRide(
   { pace, options, pendingConfigurationIndex, leavingIndex }: RaftState,
   progress: Progress,

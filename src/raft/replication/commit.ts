@@ -41,12 +41,12 @@ export function followCommit(state: RaftState, commitIndex: LogIndex): void {
   log.commitIndex = commitIndex;
 }
 
-/** Has this term committed anything? Before that a leader does not know what is committed (§8). */
+/** Whether an entry of the current term is committed. Until then, a leader does not know the commit index (§8). */
 export function hasCommittedInTerm(state: RaftState): boolean {
   return termAt(state.log, state.log.commitIndex) === state.currentTerm;
 }
 
-/** Is there something that could be applied and is not? */
+/** Whether any entry is ready to be applied but not applied yet. */
 export function isApplyBehind(state: RaftState): boolean {
   return state.log.appliedIndex < appliableIndex(state.log);
 }
@@ -55,7 +55,7 @@ export function progressOfMember(state: RaftState, nodeId: NodeId): Progress | u
   return state.progress.find((progress) => progress.id === nodeId);
 }
 
-/** The voter, heard lately, whose log reaches furthest. */
+/** The recently active voter with the highest `matchIndex`, other than this node. */
 export function furthestFollower(state: RaftState, among: readonly Progress[] = state.progress): Progress | null {
   let furthest: Progress | null = null;
   for (const progress of among) {
@@ -66,7 +66,7 @@ export function furthestFollower(state: RaftState, among: readonly Progress[] = 
   return furthest;
 }
 
-/** The best to lead next: the furthest of those that are connected, or else of all. */
+/** The best next leader: the most advanced connected voter or, if none is connected, the most advanced of all. */
 export function bestSuccessor(state: RaftState): Progress | null {
   const connected = state.progress.filter(({ isDisconnected }) => !isDisconnected);
   return furthestFollower(state, connected) ?? furthestFollower(state);

@@ -1,6 +1,6 @@
 /**
  * @module
- * A leader's heartbeats: they keep followers loyal, tell them the commit index, and confirm reads (§5.2).
+ * A leader's heartbeats: they prevent elections, carry the commit index, and confirm reads (§5.2).
  */
 
 import { send } from "../outbox.ts";
@@ -9,8 +9,8 @@ import type { Progress } from "./progress.ts";
 import { lacksRound, mayDeferRound } from "./thrift.ts";
 
 /**
- * Is it time for the next heartbeat? A follower that needs none to learn anything still needs signs of life, but fewer. Whoever
- * has not answered lately may have missed the last one, and gets the next as soon as can be.
+ * Whether the next heartbeat is due. Followers that are up to date need heartbeats less often. A follower that has not
+ * responded recently may have missed the last one, so the short interval applies.
  */
 export function isHeartbeatDue(state: RaftState): boolean {
   const { heartbeatElapsedTicks, options } = state;
@@ -19,14 +19,16 @@ export function isHeartbeatDue(state: RaftState): boolean {
 }
 
 /**
- * A message to a follower may be lost, or its connection was reset. It then soon campaigns unless it hears this leader: the next
- * tick has a heartbeat.
+ * Makes the next tick send a heartbeat. A follower that lost a message, or whose connection was reset, soon campaigns
+ * unless it hears from this leader.
  */
 export function hastenHeartbeat(state: RaftState): void {
   state.heartbeatElapsedTicks = state.options.idleHeartbeatTicks;
 }
 
-/** No read waits for an answer; every member has the whole log, knows that it is committed, and was heard of late. */
+/**
+ * Whether no read is waiting, and every member has the entire log, knows that it is committed, and responded recently.
+ */
 function isIdle({ id, progress, log, reads, options }: RaftState): boolean {
   if (reads.confirming.length > 0 || log.commitIndex < log.lastIndex) return false;
   return progress.every((member) => {
@@ -40,14 +42,14 @@ export function broadcastHeartbeat(state: RaftState): void {
   for (const progress of state.progress) if (progress.id !== state.id) sendHeartbeat(state, progress);
 }
 
-/** Sends the round that reads wait for to those who lack it. If `thrifty`, spares go on lacking it. */
+/** Sends the current read round to the followers that lack it. If `thrifty`, spares may be skipped. */
 export function sendDueRound(state: RaftState, thrifty: boolean): void {
   for (const progress of state.progress) {
     if (lacksRound(state, progress) && !(thrifty && mayDeferRound(state, progress))) sendHeartbeat(state, progress);
   }
 }
 
-/** With the newest round that confirms reads or carries a lease. */
+/** Sends a heartbeat with the newest round, which confirms reads or renews the lease. */
 function sendHeartbeat(state: RaftState, progress: Progress): void {
   const { id, currentTerm: term, reads, log } = state;
   const isAnswerOfUse = reads.confirming.length > 0 || state.lease !== null;

@@ -1,16 +1,16 @@
 /**
  * @module
- * The appends on their way to one follower: a window bounded by messages and by bytes (dissertation §10.2.2).
+ * The appends in flight to one follower: a window limited by messages and by bytes (dissertation §10.2.2).
  */
 
-/** A queue; what lies before `head` has left it. */
+/** A queue. The items before `head` have been removed. */
 export interface Inflights {
   readonly messagesMax: number;
   readonly bytesMax: number;
   readonly lastIndexes: number[];
   readonly sizes: number[];
   head: number;
-  /** Of all that is in flight. May pass `bytesMax` by one message. */
+  /** The total size in flight. May exceed `bytesMax` by one message. */
   bytes: number;
 }
 

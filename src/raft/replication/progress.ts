@@ -1,9 +1,9 @@
 /**
  * @module
- * What a leader knows of one member's log (Figure 2, volatile state on leaders), and how fast it may send.
+ * What a leader knows about one member's log (Figure 2, volatile state on leaders), and how fast it may send.
  *
- * `probe`: one append at a time, until the logs are known to meet. `replicate`: appends follow each other
- * without waiting (dissertation §10.2.1). `snapshot`: nothing, until a snapshot has arrived (§7).
+ * `probe`: one append at a time, until the logs are known to match. `replicate`: appends are pipelined (dissertation
+ * §10.2.1). `snapshot`: no appends until a snapshot has arrived (§7).
  */
 
 import type { LogIndex, NodeId } from "../types.ts";
@@ -11,58 +11,58 @@ import { addInflight, createInflights, freeInflightsTo, type Inflights, isFull, 
 
 export type ProgressKind = "probe" | "replicate" | "snapshot";
 
-/** What is to be sent before this turn ends; `always` also when there is nothing but the commit index. */
+/** What the next `collect` must send. `always` sends an append even if it carries only the commit index. */
 export type SendDue = "no" | "entries" | "always";
 
 export interface Progress {
   readonly id: NodeId;
-  /** Of the member whose log this is; empty until it is known (see `learnServer`). */
+  /** The member's incarnation; empty until it is known (see `learnServer`). */
   incarnation: string;
-  /** The highest level that the process reads which answered last; 0 until one has. */
+  /** The highest cluster version supported by the process that responded last; 0 before any response. */
   levelMax: number;
   kind: ProgressKind;
-  /** Known to be in the member's log, durably. Goes back within a term only when the member's process starts anew. */
+  /** The last index known to be durable in the member's log. Decreases within a term only when the member restarts. */
   matchIndex: LogIndex;
   /** The next entry to send; always above `matchIndex`. */
   nextIndex: LogIndex;
-  /** The commit index that the member was told last. */
+  /** The last commit index sent to the member. */
   sentCommit: LogIndex;
-  /** Somebody there waits until it hears that entries up to here are committed: it handed them on, or reads there. */
+  /** A client of the member waits for this index to commit, for a forwarded proposal or a read. */
   awaitedCommit: LogIndex;
-  /** The last commit was reached without it (`thrift.ts`). */
+  /** The last commit did not need this member (`thrift.ts`). */
   isSpare: boolean;
-  /** How many more appends with entries go at once even to a spare, because it has had clients lately. */
+  /** How many more appends with entries are sent immediately even to a spare, because it recently had clients. */
   promptAppends: number;
-  /** In `snapshot`: the last included index of the one on its way; else 0. */
+  /** In `snapshot`: the last included index of the snapshot in flight; otherwise 0. */
   pendingSnapshot: LogIndex;
   /**
-   * In `probe`: a snapshot has arrived there and no append was answered since. While it is installed entries would be
-   * dropped, so that appends go without any.
+   * In `probe`: a snapshot has arrived, and there has been no append response since. The member drops entries while it
+   * installs the snapshot, so appends are sent empty.
    */
   installing: boolean;
-  /** Heard since the last check of the quorum (dissertation §6.2), or within the last election timeout; see `checkQuorum`. */
+  /** Responded since the last quorum check (dissertation §6.2), or within an election timeout; see `checkQuorum`. */
   recentActive: boolean;
-  /** Since it was heard last, or since it is counted. */
+  /** Ticks since its last response, or since this record was created. */
   quietTicks: number;
-  /** Its connection was reset, and it has said nothing since: its process has probably ended. */
+  /** Its connection was reset, and it has sent nothing since. Its process has probably stopped. */
   isDisconnected: boolean;
-  /** A probe is out, or the window is full: nothing until an answer, of whatever kind. */
+  /** A probe is in flight or the window is full, so nothing is sent until a response arrives. */
   paused: boolean;
-  /** A heartbeat was due since the last append was tried anew: then the next answer lets it be. */
+  /** Set by each periodic heartbeat. Allows the next heartbeat response to retry an append. */
   mayRetry: boolean;
   readonly inflights: Inflights;
   due: SendDue;
-  /** Entries from here on have been asked of the log; 0: none. */
+  /** The first index of the pending disk read; 0: none. */
   awaitedFrom: LogIndex;
   /** The highest read round that the member has confirmed in this term. */
   ackedRound: number;
-  /** The highest one that it was sent. */
+  /** The highest read round sent to the member. */
   sentRound: number;
-  /** The last reads were confirmed without it (`thrift.ts`). */
+  /** The last reads were confirmed without this member (`thrift.ts`). */
   isReadSpare: boolean;
 }
 
-/** The member has said something, or is given the time to. */
+/** Marks the member as active, after a message from it or to give it time to respond. */
 export function markHeard(progress: Progress): void {
   progress.recentActive = true;
   progress.quietTicks = 0;
@@ -117,7 +117,7 @@ export function becomeProbe(progress: Progress): void {
   progress.sentCommit = Math.min(progress.sentCommit, progress.nextIndex - 1);
 }
 
-/** The snapshot has arrived: its own answer, or that to the next heartbeat, goes on from here. */
+/** The snapshot has arrived. Replication resumes with the response to it or to the next heartbeat. */
 export function becomeInstalling(progress: Progress): void {
   becomeProbe(progress);
   progress.installing = true;
@@ -135,7 +135,7 @@ export function becomeSnapshot(progress: Progress, lastIncludedIndex: LogIndex):
   progress.sentCommit = lastIncludedIndex;
 }
 
-/** Takes note of an acknowledgement; false when it says nothing new. */
+/** Records an acknowledgement. Returns false if it is not new. */
 export function advanceMatch(progress: Progress, matchIndex: LogIndex): boolean {
   if (matchIndex <= progress.matchIndex) return false;
   progress.matchIndex = matchIndex;
@@ -149,11 +149,12 @@ export function freeWindow(progress: Progress): void {
 }
 
 /**
- * Takes note of a rejection of the append after `prevLogIndex`; false when that is an old one. The logs may
- * meet at `probeIndex` at the highest (§5.3, and the optimisation at its end).
+ * Records the rejection of the append after `prevLogIndex`. Returns false if the rejection is stale. The logs can match
+ * no later than at `probeIndex` (§5.3, and the optimisation at its end).
  */
 export function stepBack(progress: Progress, prevLogIndex: LogIndex, probeIndex: LogIndex): boolean {
-  // No append is sent beside a snapshot. And `nextIndex` says from where on the log is kept for the member.
+  // No append is sent during a snapshot, and `nextIndex` must stay: it determines which entries are kept for the
+  // member.
   if (progress.kind === "snapshot") return false;
   if (progress.kind === "replicate") {
     if (prevLogIndex <= progress.matchIndex) return false;
@@ -168,7 +169,7 @@ export function stepBack(progress: Progress, prevLogIndex: LogIndex, probeIndex:
   return true;
 }
 
-/** Takes note of an append that leaves: `entries` of them, `bytes` together, from `nextIndex` on. */
+/** Records a sent append of `entries` entries and `bytes` bytes, starting at `nextIndex`. */
 export function noteSent(progress: Progress, entries: number, bytes: number): void {
   if (progress.kind === "probe") {
     if (entries > 0) progress.paused = true;

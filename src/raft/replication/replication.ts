@@ -1,9 +1,9 @@
 /**
  * @module
- * How a leader brings the followers' logs up to its own (§5.3): appends, pipelined within a window.
+ * Log replication on the leader (§5.3): appends, pipelined within a window.
  *
- * Handlers only say that something is due. It is sent once per turn. So all that came in together leaves in one append per
- * follower, at the same time as it goes to the leader's own disk (dissertation §10.2.1).
+ * Handlers only mark an append as due, and `collect` sends it. So all proposals that arrive together go out in one
+ * append per follower, in parallel with the write to the leader's own disk (dissertation §10.2.1).
  */
 
 import { assert } from "../assert.ts";
@@ -17,7 +17,7 @@ import { isFull } from "./inflights.ts";
 import { becomeSnapshot, isPaused, noteSent, type Progress } from "./progress.ts";
 import { mayDefer } from "./thrift.ts";
 
-/** Sends every follower what is due to it, as far as its window allows. If `thrifty`, entries for spares stay due. */
+/** Sends each follower its due appends, as far as its window allows. If `thrifty`, entries for spares stay due. */
 export function sendDueAppends(state: RaftState, thrifty = false): void {
   for (const progress of state.progress) {
     const { due } = progress;
@@ -29,7 +29,7 @@ export function sendDueAppends(state: RaftState, thrifty = false): void {
   }
 }
 
-/** Up to where this node has nothing to send to any member that answers. Of a follower, that is its whole log. */
+/** The index up to which all active members have this node's entries. On a follower, the last index. */
 export function replicatedIndex({ progress, log }: RaftState): LogIndex {
   let index = log.lastIndex;
   for (const { recentActive, matchIndex } of progress) if (recentActive) index = Math.min(index, matchIndex);
@@ -43,7 +43,7 @@ export function sendReadEntries(state: RaftState, progress: Progress, entries: r
   sendEntries(state, progress, { previousTerm, entries });
 }
 
-/** False when nothing was sent: all is there, the member has to answer first, or the entries are on disk. */
+/** Returns false if nothing was sent: the member is up to date or must respond first, or the entries are on disk. */
 function sendAppend(state: RaftState, progress: Progress, sendIfEmpty: boolean): boolean {
   const { log, options } = state;
   if (isPaused(progress)) return false;
@@ -88,14 +88,14 @@ function sendEntries(
   noteSent(progress, entries.length, bytesOf(entries));
 }
 
-/** A full window that is not paused may still be asked, by an append without entries, where it stands. */
+/** With a full window that is not paused, the leader may still send an empty append to learn the member's position. */
 function isWindowFull(progress: Progress): boolean {
   return progress.kind === "replicate" && isFull(progress.inflights);
 }
 
 // A follower that needs compacted entries gets the leader's newest snapshot instead (§7).
 
-/** Nothing goes to a member that has not been heard lately: snapshots are large. */
+/** Skips members that are not recently active, because snapshots are large. */
 export function sendSnapshot(state: RaftState, progress: Progress): void {
   if (!progress.recentActive) return;
   const { snapshot, log } = state;

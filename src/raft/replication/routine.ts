@@ -1,10 +1,10 @@
 /**
  * @module
- * What a leader may leave until its next turn: answers of followers, and of its own disk.
+ * Identifies inputs that a leader may defer until its next step: some follower responses and disk acknowledgements.
  *
- * Of three nodes, one answers after the quorum is there, and all answer heartbeats. Mostly that changes nothing that anybody
- * waits for. A turn of its own for each such answer is a good part of what an idle leader does, and some of what a busy one
- * does.
+ * In a three-node cluster, one response arrives after the quorum is reached, and all followers respond to heartbeats.
+ * Usually no client waits for those. A separate step for each is much of an idle leader's work, and some of a busy
+ * one's.
  */
 
 import { quorumReached } from "../members/quorum.ts";
@@ -15,7 +15,7 @@ import { progressOfMember } from "./commit.ts";
 import { mayRide } from "./commit-notice.ts";
 import { wantsCommit } from "./progress.ts";
 
-/** True only if nothing would follow from the message now: no entry to send, no commit, no read, no change of members. */
+/** True only if the message would have no effect now: no entry to send, no commit, no read, no membership change. */
 export function isRoutine(state: RaftState, message: Message): boolean {
   const { log, reads, options } = state;
   if (state.role !== "leader" || message.term !== state.currentTerm || options.voteHoldMs > 0) return false;
@@ -29,8 +29,8 @@ export function isRoutine(state: RaftState, message: Message): boolean {
 }
 
 /**
- * The same for a write of its own log up to `lastIndex`. Mostly that is durable before any follower has answered: then the first
- * answer commits, and needs a turn anyway.
+ * Like `isRoutine`, for a write of the leader's log up to `lastIndex`. That is usually durable before any follower
+ * responds. The first response then commits it, and needs a step anyway.
  */
 export function isRoutineWrite(state: RaftState, lastIndex: LogIndex): boolean {
   const { id, role, log, writes, configuration, inquiry } = state;

@@ -1,7 +1,7 @@
 /**
  * @module
- * Log compaction and InstallSnapshot, as far as the core has a part in them (§7, Figure 13). The bytes of a
- * snapshot travel beside; the core decides when log and state stand at one.
+ * The core's part of log compaction and InstallSnapshot (§7, Figure 13). Snapshot bytes are streamed outside the core,
+ * which only decides when log and state are reset to a snapshot.
  */
 
 import { forgetApplying } from "../apply.ts";
@@ -20,24 +20,24 @@ import { hearLeader } from "./append-entries.ts";
 import { followCommit, progressOfMember } from "./commit.ts";
 import { becomeInstalling, becomeProbe } from "./progress.ts";
 
-/** A leader's snapshot has arrived whole. It is installed unless the log holds all of it already. */
+/** A leader's snapshot has arrived completely. It is installed unless the log already covers it. */
 export function onInstallSnapshotRequest(state: RaftState, { from, snapshot }: InstallSnapshotRequest): void {
   hearLeader(state, from);
   if (state.installing !== null) return;
   const { log } = state;
   const { lastIncludedIndex, lastIncludedTerm } = snapshot;
-  // Figure 13, receiver 6: a log that reaches further and agrees keeps its entries.
+  // Figure 13, receiver 6: a matching log that extends beyond the snapshot keeps its entries.
   if (termAt(log, lastIncludedIndex) === lastIncludedTerm) followCommit(state, lastIncludedIndex);
   if (lastIncludedIndex <= log.commitIndex) return acknowledgeSnapshot(state, from);
   state.installing = snapshot;
   state.outbox.installSnapshot = snapshot;
 }
 
-/** Log and state stand at the snapshot, durably (Figure 13, receiver 7 and 8). */
+/** Log and state have been durably reset to the snapshot (Figure 13, receiver 7 and 8). */
 export function onSnapshotInstalled(state: RaftState, snapshot: SnapshotMetadata): void {
   assert(
     state.installing?.lastIncludedIndex === snapshot.lastIncludedIndex,
-    "only the snapshot that the core asked for is installed",
+    "only the snapshot that the core requested is installed",
   );
   state.installing = null;
   state.snapshot = snapshot;
@@ -51,12 +51,12 @@ export function onSnapshotInstalled(state: RaftState, snapshot: SnapshotMetadata
 }
 
 /**
- * The node's own state is durable up to there: older entries go, but for what followers that lag may want. Where room is
- * scarce none stay: these followers get the snapshot.
+ * Compacts the log after a local snapshot, except for entries that lagging followers may need. If disk space is scarce,
+ * none are kept, and those followers get the snapshot.
  */
 export function onSnapshotTaken(state: RaftState, snapshot: SnapshotMetadata): void {
   const { log } = state;
-  // One that was installed meanwhile stands for more.
+  // A newer snapshot may have been installed in the meantime.
   if (snapshot.lastIncludedIndex <= state.snapshot.lastIncludedIndex || state.installing !== null) return;
   assert(snapshot.lastIncludedIndex <= log.appliedIndex, "a snapshot holds what is applied");
   state.snapshot = snapshot;
@@ -66,12 +66,12 @@ export function onSnapshotTaken(state: RaftState, snapshot: SnapshotMetadata): v
   state.outbox.compactTo = compactTo;
 }
 
-/** A member that was heard within so many milliseconds is about to catch up. */
+/** A member that responded within this many milliseconds is expected to catch up. */
 const laggardMs = 60_000;
 
 /**
- * The entries up to `index` are in a snapshot; those above what this gives stay. A follower that lags, or installs a
- * snapshot, goes on with them when it is there: otherwise it would need the next snapshot, and then the next.
+ * Returns the index to compact to, given a snapshot up to `index`. A follower that lags or is installing a snapshot
+ * needs the later entries. Without them it would need one snapshot after another.
  */
 function keptAfter({ id, options, log, progress }: RaftState, index: LogIndex): LogIndex {
   const { tickMs, trailingEntries, trailingBytesMax, laggardBytesMax } = options;
@@ -79,15 +79,15 @@ function keptAfter({ id, options, log, progress }: RaftState, index: LogIndex): 
   let needed = index;
   for (const member of progress) {
     if (member.id === id || member.quietTicks * tickMs > laggardMs) continue;
-    // One that installs a snapshot, or is counted anew, is known to have less than it is about to go on from.
+    // While a member installs a snapshot, or after its progress was reset, `matchIndex` is below where it will resume.
     const reached = member.matchIndex >= log.startIndex ? member.matchIndex : member.nextIndex - 1;
-    // Below the log's start, it gets the next snapshot anyway.
+    // A member behind the start of the log needs the next snapshot anyway.
     if (reached >= log.startIndex) needed = Math.min(needed, reached);
   }
   return Math.min(usual, Math.max(needed, indexWithin(log.weight, index, laggardBytesMax)));
 }
 
-/** A snapshot that was sent has arrived, or will not. Its answer, or the next heartbeat's, goes on from here. */
+/** Sending a snapshot has succeeded or failed. Replication resumes with the response to it or to the next heartbeat. */
 export function onSnapshotSent(state: RaftState, to: NodeId, delivered: boolean): void {
   const progress = progressOfMember(state, to);
   if (progress === undefined || progress.kind !== "snapshot") return;

@@ -1,7 +1,7 @@
 /**
  * @module
- * A leader whose own disk or state machine stands still while its followers go on: it must not go on
- * heartbeating over a dead disk. It hands over to the best successor, else steps down.
+ * Detects a leader whose disk or state machine is stalled while its followers make progress. It must not keep sending
+ * heartbeats with a dead disk, so it transfers leadership to the best successor, or else steps down.
  */
 
 import { beginTransfer } from "../members/transfer.ts";
@@ -10,10 +10,10 @@ import { becomeFollower } from "../role.ts";
 import { noStall, type RaftState } from "../state.ts";
 import { bestSuccessor, furthestFollower, isApplyBehind } from "./commit.ts";
 
-/** Election timeouts that the standstill may last. */
+/** The number of election timeouts that a stall may last. */
 const timeoutsMax = 2;
 
-/** On a leader, once a tick. When all stand still, as on a disk shared by all, nothing is gained by a change. */
+/** On a leader, once per tick. If all nodes stall, as on a shared disk, a new leader would not help. */
 export function tickStall(state: RaftState): void {
   const { stall, log, options } = state;
   const isPersistStalled = log.persistedIndex < log.lastIndex && log.persistedIndex === stall.persistedIndex;
@@ -33,10 +33,10 @@ export function tickStall(state: RaftState): void {
   const successor = bestSuccessor(state);
   if (successor === null || successor.matchIndex <= stall.followerMatchIndex) return;
   if (stall.transferTried) {
-    note(state, "leads no more: its disk or its state stands still, and nobody has taken over");
+    note(state, "steps down: its disk or state machine is stalled, and no node has taken over");
     return becomeFollower(state, state.currentTerm, null);
   }
-  note(state, `wants ${successor.id} to lead: its own disk or state stands still`);
+  note(state, `transfers leadership to ${successor.id}: its disk or state machine is stalled`);
   beginTransfer(state, successor.id);
   // One election timeout more for the transfer.
   stall.transferTried = true;

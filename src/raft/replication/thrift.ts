@@ -1,12 +1,14 @@
 /**
  * @module
- * Thrifty replication: while writes go on, only the followers that the quorum needs get each append at once.
+ * Thrifty replication: under write load, only the followers that the quorum needs get each append immediately.
  *
- * An append costs a follower a synced write and four wake-ups, however small it is. A follower that the last commit did not
- * need is a spare: its entries gather, and go as one append when the owner ends the deferral. To Raft, that is a delayed
- * message. If the spare then answers before another follower, the next commit needs it, and the other one is the spare.
+ * An append costs a follower a synced write and four wake-ups, however small it is. A follower that the last commit did
+ * not need is a spare: its entries accumulate, and are sent as one append when the caller ends the deferral. To Raft,
+ * that is a delayed message. If the spare then responds before another follower, the next commit uses it, and the other
+ * one becomes the spare.
  *
- * While reads are frequent, the rounds that confirm them are deferred in the same way, and dropped if no read waits any more.
+ * While reads are frequent, their confirmation rounds are deferred in the same way, and dropped once no read is
+ * waiting.
  */
 
 import { bytesBetween } from "../log/log-weight.ts";
@@ -14,12 +16,15 @@ import type { RaftState } from "../state.ts";
 import { mayRide } from "./commit-notice.ts";
 import type { Progress } from "./progress.ts";
 
-/** Of entries that gather for one spare: a larger append would be no cheaper. */
+/** The most that is deferred for one spare. A larger append would be no cheaper. */
 const deferredBytesMax = 128 * 1024;
-/** So many rounds for reads go to everybody after each tick: to defer few would save less than the timer costs. */
+/**
+ * After each tick, this many read rounds go to all followers. Deferring only a few would save less than the timer
+ * costs.
+ */
 const promptRounds = 4;
 
-/** A follower may be gone: any other may be needed, for the next commit or as the next leader. */
+/** Called when a follower may be gone: any other may then be needed, for the next commit or as the next leader. */
 export function forgetSpares(state: RaftState): void {
   for (const progress of state.progress) {
     progress.isSpare = false;
@@ -27,7 +32,7 @@ export function forgetSpares(state: RaftState): void {
   }
 }
 
-/** May what is due to the member wait for more? */
+/** Whether the member's due append may wait for more entries. */
 export function mayDefer(state: RaftState, progress: Progress): boolean {
   const { log, transferee } = state;
   if (!progress.isSpare || progress.kind !== "replicate" || progress.promptAppends > 0) return false;
@@ -46,7 +51,7 @@ export function lacksRound({ id, reads }: RaftState, progress: Progress): boolea
   return progress.id !== id && progress.sentRound < (reads.confirming.at(-1)?.round ?? 0);
 }
 
-/** After a turn: has it left entries or a round for a later one? */
+/** Whether the last `collect` deferred entries or a read round. */
 export function hasDeferred(state: RaftState): boolean {
   return state.progress.some((progress) => progress.due !== "no" || lacksRound(state, progress));
 }

@@ -17,7 +17,7 @@ import type { Progress } from "./progress.ts";
 const measureMsMin = 8_000;
 /** For the same reason, a voter has this long to show that it gains under a limit. */
 const gainMsMin = 10_000;
-/** A window forgets what is older than about this. */
+/** A window covers at most about this long. */
 const windowMsMax = 20_000;
 /** After this long, a limit is lifted to measure the writers' rate again. Their first burst costs the voter some of its gain. */
 const limitMsMax = 60_000;
@@ -54,7 +54,7 @@ export function tickThrottle(state: RaftState): boolean {
 /** Null if no voter lags. */
 function startWindow(state: RaftState, limit: CommitLimit | null): Throttle | null {
   const { log, options } = state;
-  // Less than a full replication window behind is normal under load. A voter that is being helped is helped all the way.
+  // A lag below one replication window is normal under load. Once started, a limit lasts until the voter has caught up.
   const voters = laggingVoters(state, limit === null ? options.inflightBytesMax : options.appendBytesMax);
   if (voters.length === 0) return null;
   const matchPositions = new Map(voters.map(({ id, matchIndex }) => [id, bytesUpTo(log.weight, matchIndex)]));

@@ -1,6 +1,6 @@
 /**
  * @module
- * Whose answers a node that has started waits for (`inquiry.ts`), and for how long.
+ * Which responses a rollback check waits for (`rollback-check.ts`), and for how long.
  */
 
 import { isUpToDate } from "../election/vote.ts";
@@ -13,12 +13,16 @@ import type { Answer, Inquiry } from "./inquiry-state.ts";
 import { nameOf, votersOf } from "./voters-known.ts";
 import { areWitnesses } from "./witness.ts";
 
-/** Election timeouts that a node whose disk was set back waits for voters, former ones among them. */
+/** The number of election timeouts that a rolled-back node waits for all voters, including former ones. */
 export const forgivingTimeouts = 10;
-/** Election timeouts for which it believes what another node said of itself. It asks anew in each. */
+/**
+ * The number of election timeouts for which another node's report about itself stays valid. It is asked again in each.
+ */
 const recentTimeouts = 3;
 
-/** Of the voters that this node knows, or of those that another one knows: it may have become one by a change it lacks. */
+/**
+ * A quorum of the voters known to this node, or to a responder: a change that this node lacks may have made it a voter.
+ */
 export function hasQuorumAnswered({ id, configuration }: RaftState, { answers }: Inquiry): boolean {
   const answered = new Map([id, ...answers.keys()].map((nodeId) => [nodeId, true]));
   if (quorumVote(configuration, answered) === "won") return true;
@@ -28,14 +32,14 @@ export function hasQuorumAnswered({ id, configuration }: RaftState, { answers }:
   });
 }
 
-/** Who has yet to answer a node whose disk lacks what it once held, in words; empty when it waits for nobody. */
+/** The voters that a rolled-back node still waits for, as text; empty if there are none. */
 export function awaitedVoters(state: RaftState): string {
   const { inquiry } = state;
   if (inquiry === null || inquiry.setBack === null) return "";
   return [...unanswered(state, inquiry)].join(", ");
 }
 
-/** A disk that was set back needs the answer of each voter's own directory. */
+/** After a rollback, a response counts only if it comes from the voter's own incarnation. */
 export function unanswered(state: RaftState, inquiry: Inquiry): Set<NodeId> {
   const missing = otherVoters(state, inquiry).filter((voter) => {
     return inquiry.setBack === null ? !inquiry.answers.has(voter.nodeId) : !hasAnsweredItself(inquiry, voter);
@@ -44,42 +48,47 @@ export function unanswered(state: RaftState, inquiry: Inquiry): Set<NodeId> {
 }
 
 /**
- * Who is asked at this tick. A disk that was set back asks all anew once an election timeout: an answer may name voters that
- * have been removed since, or whose removal its sender had yet to apply.
+ * The nodes to ask in this tick. A rolled-back node asks all of them again once per election timeout: a response may
+ * name voters that have been removed since, or whose removal its sender had not yet applied.
  */
 export function askedNow(state: RaftState, inquiry: Inquiry): Set<NodeId> {
   const { setBack, answers, waitedTicks, isForgiven } = inquiry;
   const asked = unanswered(state, inquiry);
   if (setBack === null) return asked;
-  // An old copy may name nobody else.
+  // The configuration in an old copy may name no other node.
   if (setBack.by !== state.id && !answers.has(setBack.by)) asked.add(setBack.by);
   const areAnswersOld = !isForgiven && waitedTicks % state.options.electionTimeoutTicks === 0;
   return areAnswersOld ? new Set([...asked, ...answers.keys()]) : asked;
 }
 
-/** Another process may have answered for the id. Where the configuration names no directory, any counts, as for votes. */
+/**
+ * Another process may have responded under that id. If the configuration names no incarnation, any counts, as for
+ * votes.
+ */
 function hasAnsweredItself({ answers }: Inquiry, { nodeId, incarnation }: Voter): boolean {
   const answer = answers.get(nodeId);
   return answer !== undefined && (incarnation === "" || answer.incarnation === incarnation);
 }
 
 /**
- * Has this node waited long enough for voters that may never come back? Then it is better refilled, provided that the
- * others can do without it.
+ * Whether this node has waited long enough for voters that may never return. A resync is then better, provided that the
+ * others have a quorum without it.
  */
 export function isBeyondForgiving(state: RaftState): boolean {
   const { inquiry, options } = state;
   if (inquiry === null || inquiry.setBack === null || inquiry.isForgiven) return false;
-  // A refill would delete entries that may exist nowhere else.
+  // A resync would delete entries that may exist nowhere else.
   if (inquiry.contradictedBy !== null) return false;
   if (inquiry.waitedTicks < forgivingTimeouts * options.electionTimeoutTicks) return false;
-  // An id that is named twice counts once, for its later directory.
+  // An id that appears twice counts once, with its later incarnation.
   const voters = presentVoters(state, inquiry);
   const able = new Map(voters.map((voter) => [voter.nodeId, canGoOn(state, inquiry, voter)]));
   return !areWitnesses(state) || majorityVote([...able.keys()], able) === "won";
 }
 
-/** Is that voter there, and can it vote? One that was set back too cannot, and may leave to be refilled at the same time. */
+/**
+ * Whether that voter is reachable and can vote. One that was rolled back too cannot, and may resync at the same time.
+ */
 function canGoOn({ options }: RaftState, inquiry: Inquiry, voter: Voter): boolean {
   const answer = inquiry.answers.get(voter.nodeId);
   if (answer === undefined || !hasAnsweredItself(inquiry, voter)) return false;
@@ -89,8 +98,8 @@ function canGoOn({ options }: RaftState, inquiry: Inquiry, voter: Voter): boolea
 }
 
 /**
- * All who may vote by what this node and those that have answered know, itself left out. Some may have been removed long ago:
- * they are not waited for without end.
+ * All possible voters known to this node or a responder, except this node. Some may have been removed long ago, so the
+ * wait for them is limited.
  */
 export function otherVoters(state: RaftState, inquiry: Inquiry): readonly Voter[] {
   if (inquiry.isForPresent) return presentVoters(state, inquiry).filter(({ nodeId }) => nodeId !== state.id);
@@ -100,7 +109,7 @@ export function otherVoters(state: RaftState, inquiry: Inquiry): readonly Voter[
   return [...named.values()].filter(({ nodeId }) => nodeId !== state.id);
 }
 
-/** By the longest log, which holds every change of members that is committed. */
+/** The voters according to the longest log, which has every committed membership change. */
 function presentVoters(state: RaftState, { answers }: Inquiry): readonly Voter[] {
   let longest: Pick<Answer, "last" | "voters"> = { last: lastEntryId(state.log), voters: votersOf(state) };
   for (const answer of answers.values()) if (isUpToDate(answer.last, longest.last)) longest = answer;

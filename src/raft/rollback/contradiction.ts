@@ -1,10 +1,10 @@
 /**
  * @module
- * What proves that this node has committed entries that its cluster does not have.
+ * Detects that this node has committed entries that its cluster does not have.
  *
- * That cannot be in Raft (§5.4, Leader Completeness). It happens after an old copy of a directory went unnoticed: either the
- * copy was the only voter and continued alone, or it formed a quorum with nodes that had missed the same entries. Such a log
- * can never follow the cluster's again, and it may be the last copy of acknowledged writes. So its node stops.
+ * Raft rules that out (§5.4, Leader Completeness). It happens after an undetected rollback: either the old copy was the
+ * only voter and continued alone, or it formed a quorum with nodes that had missed the same entries. Such a log can
+ * never follow the cluster's again, and it may be the last copy of acknowledged writes. So its node stops.
  */
 
 import { committedEntryId, type RaftLog } from "../log/log.ts";
@@ -26,8 +26,9 @@ import { votersOf } from "./voters-known.ts";
 import { remember } from "./witness.ts";
 
 /**
- * Sends a leader's history ahead of the other messages of this turn: to all members when its term has first committed, and to
- * each that has not acknowledged anything yet. So a follower compares before it takes entries, a snapshot or a read index.
+ * Sends a leader's history ahead of the other queued messages: to all members when its term first commits, and to each
+ * member that has not acknowledged anything yet. So a follower compares histories before it accepts entries, a snapshot
+ * or a read index.
  */
 export function announceHistory(state: RaftState): void {
   if (!hasHistory(state)) return;
@@ -68,7 +69,7 @@ export function isOfRival({ rival }: RaftState, message: Message): boolean {
   return rival !== null && rival.nodeId === message.from && rival.term === message.term && isOfLeader(message);
 }
 
-/** Does what the leader of another log says contradict what is committed here? */
+/** Whether a leader's message contradicts the entries committed on this node. */
 export function isContradicted(state: RaftState, message: Message): boolean {
   if (message.term < state.currentTerm || !isOfLeader(message)) return false;
   switch (message.kind) {
@@ -91,8 +92,9 @@ export function isContradicted(state: RaftState, message: Message): boolean {
 }
 
 /**
- * Whether a contradiction by this leader is ignored, because it leads alone and the voters known here have a quorum without
- * it. Such a leader is an old copy from when this node was its learner. It stops when the leader of the others reaches it.
+ * Whether a contradiction by this leader is ignored, because it leads as the only voter and the voters known here have
+ * a quorum without it. Such a leader is an old copy from when this node was its learner. It stops when the real leader
+ * reaches it.
  */
 export function isOutvoted(state: RaftState, leaderId: NodeId): boolean {
   if (state.loneLeaderId !== leaderId || leadsAlone(state)) return false;

@@ -17,7 +17,7 @@ import type { EntryId, Term } from "../types.ts";
 import type { CommittedTerm, History } from "./record.ts";
 import { votersOf } from "./voters-known.ts";
 
-/** The cluster level from which members exchange their histories. */
+/** The first cluster version in which members exchange their histories. */
 const historyLevel = 5;
 
 /** The number of terms that are kept, the newest ones. */
@@ -30,7 +30,7 @@ export function historyField(state: RaftState): { readonly history?: History } {
   return { history: { token: state.start.token, committed, terms: heldTerms(state), isAlone: leadsAlone(state) } };
 }
 
-/** Nobody else can be elected while the only voter leads. */
+/** No other node can be elected while the only voter leads. */
 export function leadsAlone(state: RaftState): boolean {
   return state.role === "leader" && votersOf(state).length === 1;
 }

@@ -1,6 +1,6 @@
 /**
  * @module
- * What a node knows of the question that it asks when it starts (`inquiry.ts`).
+ * The state of the rollback check that a node runs at startup (`rollback-check.ts`).
  */
 
 import type { Voter } from "../message.ts";
@@ -13,28 +13,31 @@ export interface Answer {
   readonly last: EntryId;
   readonly incarnation: string;
   readonly voters: readonly Voter[];
-  /** When it came, by `waitedTicks`. */
+  /** The value of `waitedTicks` when it arrived. */
   readonly atTick: number;
 }
 
 export interface Inquiry {
-  /** By who gave them. */
+  /** By sender. */
   readonly answers: Map<NodeId, Answer>;
-  /** When others last said that their own disks were set back, by their names and by `waitedTicks`. */
+  /** The `waitedTicks` at which other nodes last reported their own rollback, by `voterKey`. */
   readonly othersSetBack: Map<string, number>;
-  /** Who remembers that this disk held more, and what; null: nobody has said so. */
+  /** The node that detected the rollback, and the position that it had recorded; null: no rollback detected. */
   setBack: { readonly by: NodeId; readonly reach: Reach } | null;
-  /** The leader whose cluster lacks committed entries of this log (`contradiction.ts`); null: none. The inquiry then never ends. */
+  /**
+   * The leader whose cluster lacks committed entries of this log (`contradiction.ts`); null: none. The check then never
+   * ends.
+   */
   contradictedBy: NodeId | null;
-  /** Voters that knew of the loss before they were asked for these answers, by name. */
+  /** The voters that knew of the rollback before this round of requests, by `voterKey`. */
   readonly told: ReadonlySet<string>;
-  /** Have all voters answered? Term and vote, and then the memory of it, have yet to be durable. */
+  /** All voters have responded. Term and vote, and then the peer records, must still become durable. */
   isForgiven: boolean;
-  /** The number of the memory that is being written, after which this node may vote; 0: none. */
+  /** The id of the peer records write after which this node may vote; 0: none. */
   recordId: number;
-  /** For the voters that have yet to answer, since the disk was found to be set back, or since they were asked again. */
+  /** Ticks spent waiting for voters since the rollback was detected, or since the current round started. */
   waitedTicks: number;
-  /** Is it over with waiting for those that the longest log does not name any more? */
+  /** Whether the node has stopped waiting for voters that the longest log no longer names. */
   isForPresent: boolean;
 }
 
@@ -43,7 +46,7 @@ export function createInquiry(): Inquiry {
   return { ...none, contradictedBy: null, isForgiven: false, recordId: 0, waitedTicks: 0, isForPresent: false };
 }
 
-/** Of a process that begins. Its owner may know already that the log has lost what it held. */
+/** The check of a starting process. The caller may already know that the log has lost entries. */
 export function firstInquiry(id: NodeId, { witness, hardState, lastIndex }: RaftBoot): Inquiry {
   const reach = { term: hardState.currentTerm, index: lastIndex };
   return { ...createInquiry(), setBack: witness?.isSetBack === true ? { by: id, reach } : null };

@@ -1,23 +1,23 @@
 /**
  * @module
- * What a node asks before it votes and acknowledges: whether its disk once held more than now.
+ * The rollback check: before a node votes or acknowledges, it checks whether its disk once held more than now.
  *
- * A disk that was set back, by an old copy that was put back, has forgotten entries that it acknowledged and votes that it
- * gave. So a node that starts asks the other members what they remember of it (`witness.ts`), and says nothing else until a
- * quorum, itself included, has answered. It asks the others until it knows a leader: they may remember more.
+ * A disk that was replaced by an older copy has lost entries that it acknowledged and votes that it gave. So a starting
+ * node asks the other members for their records of it (`peer-records.ts`), and sends nothing else until a quorum,
+ * including itself, has responded. It keeps asking the rest until it knows a leader, since their records may show more.
  *
- * If one of them remembers more, the node waits until every voter has answered, by what any of them knows of the members.
- * Then what it has forgotten can do no harm:
+ * If a record shows more, the node waits for a response from every voter that any responder knows. Then the loss is
+ * harmless:
  *
- * - Its forgotten votes are of terms that their candidates held. So it takes on the highest term of all, as if it had voted
- *   in that.
- * - What it acknowledged, if it is committed, is in the log of another voter. So it votes only for logs that reach as far
- *   as the longest of all, its `floor`, until its own does. It keeps that on disk first.
+ * - Its lost votes were for terms that their candidates still hold. So it adopts the highest term of all, as if it had
+ *   voted in it.
+ * - Any committed entry that it acknowledged is in another voter's log. So it votes only for logs as up to date as the
+ *   longest of all, its `voteFloor`, until its own log is. It saves that floor first.
  *
- * All are asked twice. Until a leader is told, it counts on what the node has forgotten, and may commit entries that another
- * voter gets only after its answer. The second answers come after all that.
+ * All voters are asked twice. Until a leader is notified, it counts the lost acknowledgements, and may commit entries
+ * that another voter receives only after responding. The second responses come after all of that.
  *
- * If that does not come about, its cluster refills it as a new member (`awaited.ts`).
+ * If the check cannot complete, the node resyncs as a new member (`awaited.ts`).
  */
 
 import { isUpToDate, learnCommitted } from "../election/vote.ts";
@@ -41,7 +41,7 @@ import { nameOf } from "./voters-known.ts";
 import { areWitnesses, isBehind, isStartForgotten, onWitnessNotice, remember } from "./witness.ts";
 import { onWitnessRequest } from "./witness-answer.ts";
 
-/** Once a tick: asks those whose answers are missing or old. */
+/** Once per tick: sends requests to the nodes whose responses are missing or stale. */
 export function tickInquiry(state: RaftState): void {
   const { inquiry, options, leaderId } = state;
   if (leaderId !== null) state.lateInquiry = null;
@@ -55,7 +55,7 @@ export function tickInquiry(state: RaftState): void {
 function askOthers(state: RaftState, inquiry: Inquiry | null): void {
   if (inquiry === null || !isConfigurationKnown(state) || !areWitnesses(state)) return;
   const { id, currentTerm: term, log, floor, start, startsBefore } = state;
-  // With a floor, it is as good as a disk that holds all up to there.
+  // A node with a vote floor is as safe as one that has all entries up to it.
   const lastIndex = Math.max(log.lastIndex, floor?.index ?? 0);
   const isSetBack = inquiry.setBack !== null;
   for (const to of askedNow(state, inquiry)) {
@@ -63,7 +63,7 @@ function askOthers(state: RaftState, inquiry: Inquiry | null): void {
   }
 }
 
-/** Ends the inquiry as soon as enough is known. Once a turn. */
+/** Ends the check as soon as enough nodes have responded. Called once per `collect`. */
 export function continueInquiry(state: RaftState): void {
   const { inquiry } = state;
   if (inquiry === null || inquiry.recordId > 0 || inquiry.contradictedBy !== null) return;
@@ -85,7 +85,7 @@ export function continueInquiry(state: RaftState): void {
   askOthers(state, state.inquiry);
 }
 
-/** The memory of that number is on disk. */
+/** The peer records write with that id is durable. */
 export function onRemembered(state: RaftState, id: number): void {
   const { inquiry } = state;
   if (id >= state.changeRecordId) state.changeRecordId = 0;
@@ -118,12 +118,12 @@ function onWitnessResponse(state: RaftState, response: WitnessResponse, incarnat
   const { inquiry, start } = state;
   const { from, holdsLess, reach, startKnown } = response;
   if (response.token !== start.token) return;
-  // Only a leader shows which of the two is the cluster's. Until then, neither helps the other to a quorum.
+  // Only a leader can show which history is the cluster's. Until then, neither node counts towards the other's quorum.
   if (response.history !== undefined && conflictsWith(state, response.history, null))
     return note(state, `ignores the response of ${from}: their committed histories conflict`);
   if (inquiry === null) return onLateResponse(state, response, incarnation);
   if (inquiry.isForgiven) return;
-  // The next start is to follow on all that others know of.
+  // The start number must exceed every number that other nodes have recorded.
   const numberKnown = startKnown?.number ?? 0;
   if (numberKnown >= start.number) state.start = { number: numberKnown + 1, token: start.token };
   learnCommitted(state, response);
@@ -136,10 +136,10 @@ function onWitnessResponse(state: RaftState, response: WitnessResponse, incarnat
 }
 
 /**
- * The old process of a replaced member may run on. It has heard nothing since, so its answer counts for no quorum. Another
- * directory than the one known here counts only if its log reaches as far: then it may be the member by a change that this
- * node lacks. A disk that was set back counts each voter by its directory (`awaited.ts`), so it keeps any answer, but
- * none in place of one that counts.
+ * The old process of a replaced member may still run. It has received nothing since, so its response counts for no
+ * quorum. An incarnation other than the one known here counts only if its log is as up to date: a change that this node
+ * lacks may have made it the member. A rolled-back node counts each voter by incarnation (`awaited.ts`), so it records
+ * any response, but never in place of one that counts.
  */
 function keepAnswer(state: RaftState, inquiry: Inquiry, response: WitnessResponse, incarnation: string): void {
   const { from, term, last, voters } = response;
@@ -150,15 +150,15 @@ function keepAnswer(state: RaftState, inquiry: Inquiry, response: WitnessRespons
   inquiry.answers.set(from, { term, last, incarnation, voters, atTick: inquiry.waitedTicks });
 }
 
-/** Once this disk is forgiven, it is no sign of a loss any more that somebody remembers a start that it does not know. */
+/** Adds a start that only a peer has recorded, so that it no longer indicates a rollback once this one is resolved. */
 function takeOver(state: RaftState, startKnown: Start | null): void {
   if (startKnown === null || !isStartForgotten(startKnown, state.startsBefore)) return;
   state.startsBefore = [...state.startsBefore, startKnown].sort((one, other) => one.number - other.number);
 }
 
 /**
- * By now, this node may hold all that the other one remembers, and more than when it asked. One with a floor was found to be
- * set back already.
+ * By now, this node may have caught up with the peer's record, so the comparison is repeated. A node with a vote floor
+ * has already detected its rollback.
  */
 function onLateResponse(state: RaftState, response: WitnessResponse, incarnation: string): void {
   const { lateInquiry, floor, currentTerm, log, startsBefore } = state;
@@ -169,25 +169,28 @@ function onLateResponse(state: RaftState, response: WitnessResponse, incarnation
     noticeLoss(state, from, reach);
 }
 
-/** This disk held more. What the others said before, and what a leader counts on, was about a disk that is no more. */
-export function noticeLoss(state: RaftState, by: NodeId, reach: Reach, sign = "remembers more of this disk"): void {
+/**
+ * Starts the check again after a rollback. Earlier responses, and a leader's progress, describe a disk that no longer
+ * exists.
+ */
+export function noticeLoss(state: RaftState, by: NodeId, reach: Reach, sign = "has recorded more data for this disk"): void {
   if (state.inquiry !== null && state.inquiry.setBack !== null) return;
-  const did = state.role === "leader" ? "leads" : state.role === "follower" ? "votes and acknowledges" : "campaigns";
-  note(state, `${did} no more: ${by} ${sign}; this log ends at ${endOf(lastEntryId(state.log))}`);
+  const did = state.role === "leader" ? "leading" : state.role === "follower" ? "voting and acknowledging" : "campaigning";
+  note(state, `stops ${did}: ${by} ${sign}; this log ends at ${endOf(lastEntryId(state.log))}`);
   becomeFollower(state, state.currentTerm, null);
   beginAnew(state, { ...createInquiry(), setBack: { by, reach } });
-  // Those that remember it may be away at the next start.
+  // The nodes that detected it may be unreachable at the next start.
   remember(state);
 }
 
-/** This log has committed entries that the cluster of the leader `by` lacks. The node takes part in nothing any more. */
+/** This log has committed entries that the cluster of the leader `by` lacks. The node stops participating. */
 export function noticeContradiction(state: RaftState, by: NodeId): void {
   const reach = { term: state.currentTerm, index: state.log.commitIndex };
   noticeLoss(state, by, reach, "contradicts what is committed here");
   if (state.inquiry !== null) state.inquiry.contradictedBy = by;
 }
 
-/** Asks under a start of its own: by that, answers to what was asked before are told apart. */
+/** Uses a new start token, which distinguishes responses to earlier requests. */
 function beginAnew(state: RaftState, inquiry: Inquiry): void {
   state.inquiry = inquiry;
   state.lateInquiry = null;
@@ -201,7 +204,7 @@ function compareWithNotice(state: RaftState, { from, term, reaches }: WitnessNot
   if (state.inquiry === null && own.index > state.log.lastIndex) noticeLoss(state, from, { term, index: own.index });
 }
 
-/** This disk holds all again that it may have forgotten. */
+/** Clears the vote floor once the durable log has reached it. */
 export function dropFloor(state: RaftState): void {
   const { floor, log } = state;
   if (floor === null || !isUpToDate({ term: termAt(log, log.persistedIndex) ?? 0, index: log.persistedIndex }, floor))
@@ -215,7 +218,7 @@ function endInquiry(state: RaftState): void {
   state.electionElapsedTicks = 0;
 }
 
-/** What was forgotten can do no harm from here on: see the top. */
+/** Makes the loss harmless, as the file header explains. */
 function forgiveLoss(state: RaftState, inquiry: Inquiry): void {
   let { currentTerm: term } = state;
   let floor = lastEntryId(state.log);
@@ -229,7 +232,7 @@ function forgiveLoss(state: RaftState, inquiry: Inquiry): void {
   inquiry.isForgiven = true;
 }
 
-/** Only then is it known who is to be asked. */
+/** The check needs the configuration to know which nodes to ask. */
 function isConfigurationKnown(state: RaftState): boolean {
   return state.bootScan === null && state.installing === null && !hasUnappliedChange(state);
 }

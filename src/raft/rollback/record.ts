@@ -5,26 +5,28 @@
 
 import type { EntryId, LogIndex, NodeId, Term } from "../types.ts";
 
-/** One process of a data directory. Numbers rise by one; the token tells two processes on copies of it apart. */
+/**
+ * One start of a process on a data directory. Numbers increase by one; the token distinguishes starts on copies of it.
+ */
 export interface Start {
   readonly number: number;
   readonly token: number;
 }
 
 /**
- * How far a disk had come: the term that it held, and the end of its log. Both are durable before a node says anything
- * that rests on them. A log may become shorter, but only in a later term. So by term first, this never goes back.
+ * A disk's term and last log index. Both are durable before the node sends anything that depends on them. A log can
+ * become shorter only in a later term, so a position never decreases when compared by term first.
  */
 export interface Reach {
   readonly term: Term;
   readonly index: LogIndex;
 }
 
-/** What is remembered of one member's data directory. */
+/** The record of one member's data directory. */
 export interface Witnessed {
   readonly nodeId: NodeId;
   readonly incarnation: string;
-  /** Null: none of its processes has asked here yet. */
+  /** Null if none of its processes has sent this node a rollback check yet. */
   readonly start: Start | null;
   readonly reach: Reach;
 }
@@ -52,17 +54,17 @@ export interface History {
   readonly isAlone: boolean;
 }
 
-/** What a node keeps beside its log. */
+/** The data that a node stores beside its log, in `witness.json`. */
 export interface WitnessRecord {
-  /** Of this process. */
+  /** The start of this process. */
   readonly start: Start;
-  /** The last ones before it, oldest first. */
+  /** The most recent earlier starts, oldest first. */
   readonly startsBefore: readonly Start[];
   /** See `RaftState`. */
   readonly floor: EntryId | null;
-  /** Whether this disk lacks what it once held, and the other voters have not all answered since. */
+  /** Whether this disk was rolled back, and not all other voters have responded since. */
   readonly isSetBack: boolean;
-  /** The last change of members that this node knows to be committed; null: none was since this is kept. */
+  /** The last membership change that this node knows to be committed; null: none since these records exist. */
   readonly committedChange: EntryId | null;
   /** See `history.ts`. Absent in the records of older releases. */
   readonly committedTerms?: readonly CommittedTerm[];

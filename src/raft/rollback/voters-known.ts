@@ -1,13 +1,13 @@
 /**
  * @module
- * Who may vote, as far as a node can know: a change that is not applied here may be committed all the same.
+ * The possible voters, as far as a node can know: a change that it has not applied may still be committed.
  */
 
 import { changed, incarnationOf } from "../members/configuration.ts";
 import type { Voter } from "../message.ts";
 import type { RaftState } from "../state.ts";
 
-/** Who votes now, as far as this node can know: by what it has applied, and after each change that follows in its log. */
+/** The voters of the applied configuration, and of the configuration after each later change in the log. */
 export function votersOf({ configuration, log }: RaftState): readonly Voter[] {
   const named = new Map<string, Voter>();
   let halves = configuration;

@@ -1,6 +1,6 @@
 /**
  * @module
- * How a member answers a node that has started and asks what its disk once held (`inquiry.ts`).
+ * How a member responds to a starting node's rollback check (`rollback-check.ts`).
  */
 
 import { termAt } from "../log/term-runs.ts";
@@ -15,25 +15,25 @@ import type { Start } from "./record.ts";
 import { nameOf, votersOf } from "./voters-known.ts";
 import { isBehind, isStartForgotten, learnReach, remember, witnessedOf } from "./witness.ts";
 
-/** Answers a node that has started; whoever it is, so that it can go on. */
+/** Responds to any starting node, member or not, so that it can proceed. */
 export function onWitnessRequest(state: RaftState, request: WitnessRequest, incarnation: string): void {
   const { id, currentTerm: term, log, inquiry } = state;
   const { from, start, startsBefore } = request;
   if (request.isSetBack) inquiry?.othersSetBack.set(nameOf({ nodeId: from, incarnation }), inquiry.waitedTicks);
-  // It does not know all changes in its log yet, and will be asked again.
+  // This node does not know all changes in its log yet. The sender will retry.
   if (state.bootScan !== null) return;
   const reach = { term: request.term, index: request.lastIndex };
   learnMatch(state, from, incarnation);
   const known = witnessedOf(state, from, incarnation);
   const startKnown = known?.start?.token === start.token ? null : (known?.start ?? null);
   const holdsLess = known !== undefined && (isBehind(reach, known.reach) || isStartForgotten(startKnown, startsBefore));
-  // The end of its log may not last: a leader of the same term may replace it.
+  // Only the term is recorded: the leader of that term may still replace the end of the log.
   if (!holdsLess) learnReach(state, from, incarnation, { term: request.term, index: 0 });
-  // One that holds less asks again once it knows that.
+  // A rolled-back node asks again once it knows of the rollback.
   if (!holdsLess || request.isSetBack) learnStart(state, from, incarnation, start);
-  // Of what the other one may hold, too.
+  // Capped at the end of the requester's log.
   const committedIndex = Math.min(log.commitIndex, request.lastIndex);
-  // What is committed counts even if this disk has yet to write it: a quorum has.
+  // Committed entries count even if this disk has not written them yet, because a quorum has.
   const lastIndex = Math.max(log.persistedIndex, log.commitIndex);
   send(state, {
     kind: "witnessResponse",
@@ -51,7 +51,7 @@ export function onWitnessRequest(state: RaftState, request: WitnessRequest, inca
   });
 }
 
-/** A leader knows best how far a member is. */
+/** On a leader, `matchIndex` is the most recent knowledge of a member's position. */
 function learnMatch(state: RaftState, nodeId: NodeId, incarnation: string): void {
   const { matchIndex: index } = progressOfMember(state, nodeId) ?? { matchIndex: 0 };
   if (index > 0) learnReach(state, nodeId, incarnation, { term: state.currentTerm, index });
@@ -63,18 +63,18 @@ function learnStart(state: RaftState, nodeId: NodeId, incarnation: string, start
   forgetMatch(state, nodeId, incarnation);
   if (known === undefined) return;
   state.witnessed.set(nodeId, { ...known, start });
-  // Starts are rare, and each is worth knowing: a copy of before it is noticed even if nothing was written since.
+  // Starts are rare, and each is worth saving: it reveals an older copy even if nothing was written since.
   remember(state);
 }
 
 /**
- * A leader counts anew what a member holds that has started: its disk may be another one than before. It is tried first with
- * what it had.
+ * A leader resets the progress of a restarted member, whose disk may have been replaced. The first probe is at its
+ * previous `matchIndex`.
  */
 function forgetMatch(state: RaftState, nodeId: NodeId, incarnation: string): void {
   const progress = progressOfMember(state, nodeId);
   if (progress === undefined || progress.matchIndex === 0 || progress.incarnation !== incarnation) return;
-  note(state, `probes the log of ${nodeId}: it has started anew, and may no longer hold entry ${progress.matchIndex}`);
+  note(state, `probes the log of ${nodeId}: it has restarted, and may no longer hold entry ${progress.matchIndex}`);
   const { inflightMessagesMax: messagesMax, inflightBytesMax: bytesMax } = state.options;
   const fresh = createProgress(progress, Math.max(progress.matchIndex, state.log.startIndex) + 1, {
     messagesMax,

@@ -1,10 +1,11 @@
 /**
  * @module
- * What each node remembers of the others' disks, so that a disk that was set back to an earlier time is noticed
- * (`inquiry.ts`). An old copy verifies like any other: only others can tell that it once held more.
+ * Peer records: what each node stores about the other members' disks, so that a rollback is detected
+ * (`rollback-check.ts`). An old copy passes every local check, so only other nodes can tell that the disk once held
+ * more.
  *
- * A leader knows how far each member's log reaches, and tells all of them now and then. What is remembered is true for
- * ever, but may be a little old: a copy that is younger than that is not noticed.
+ * A leader knows the end of each member's log, and sends these positions to all members periodically. A record never
+ * becomes false, but may be slightly old. A copy that is newer than the record is not detected.
  */
 
 import { incarnationOf, levelOf } from "../members/configuration.ts";
@@ -15,13 +16,13 @@ import type { NodeId } from "../types.ts";
 import { historyField } from "./history.ts";
 import type { Reach, Start, Witnessed } from "./record.ts";
 
-/** The level from which on members speak of this to each other. */
+/** The first cluster version in which members exchange peer records. */
 export const witnessLevel = 2;
 
-/** A leader tells what it knows once in so many election timeouts. */
+/** A leader sends a notice once per this many election timeouts. */
 const noticeTimeouts = 3;
 
-/** Do all members speak of this to each other? */
+/** Whether all members support peer records. */
 export function areWitnesses({ configuration, hasWitnesses }: RaftState): boolean {
   return hasWitnesses || levelOf(configuration) >= witnessLevel;
 }
@@ -30,21 +31,24 @@ export function isBehind(one: Reach, other: Reach): boolean {
   return one.term < other.term || (one.term === other.term && one.index < other.index);
 }
 
-/** Does a disk that knows of these starts lack one that it once began? Older ones than all of them it need not know. */
+/**
+ * Whether a start that a peer has recorded is missing from `startsBefore`. Starts older than the whole list do not
+ * count.
+ */
 export function isStartForgotten(known: Start | null, startsBefore: readonly Start[]): boolean {
   const [oldest] = startsBefore;
-  // Without what it remembers, a directory does not know which start this is.
+  // A directory that has lost its records cannot know its start number.
   if (known === null || oldest === undefined || known.number < oldest.number) return false;
   return !startsBefore.some(({ number, token }) => number === known.number && token === known.token);
 }
 
-/** What is remembered of that data directory, whether or not the configuration names it yet. */
+/** The record of that data directory, even if the configuration does not name it yet. */
 export function witnessedOf(state: RaftState, nodeId: NodeId, incarnation: string): Witnessed | undefined {
   const known = state.witnessed.get(nodeId);
   return known?.incarnation === incarnation ? known : undefined;
 }
 
-/** That directory has held so much, durably. */
+/** Records that the directory has durably reached this position. */
 export function learnReach(state: RaftState, nodeId: NodeId, incarnation: string, reach: Reach): void {
   if (nodeId === state.id || !isNamed(state, nodeId, incarnation)) return;
   const other = state.witnessed.get(nodeId);
@@ -55,7 +59,7 @@ export function learnReach(state: RaftState, nodeId: NodeId, incarnation: string
   state.isWitnessChanged = true;
 }
 
-/** Once a tick: a leader says how far each member is, and what has changed is kept. */
+/** Once per tick. Periodically, a leader sends each member's position, and changed records are saved. */
 export function tickWitness(state: RaftState): void {
   state.witnessTicks += 1;
   if (state.witnessTicks < noticeTimeouts * state.options.electionTimeoutTicks) return;
@@ -70,7 +74,7 @@ export function onWitnessNotice(state: RaftState, { term, reaches }: WitnessNoti
   if (state.isWitnessChanged) remember(state);
 }
 
-/** Has what this node remembers written down; gives the number by which `remembered` answers. */
+/** Requests a write of the peer records. Returns the id that `peerRecordsSaved` will carry. */
 export function remember(state: RaftState, isForgiven: boolean = false): number {
   const { members } = state.configuration;
   for (const [nodeId, known] of state.witnessed)
@@ -99,13 +103,13 @@ function tellReaches(state: RaftState): void {
   for (const { id: to } of progress) if (to !== id) send(state, { ...notice, to });
 }
 
-/** Only of the directory that the configuration names is anything learned: one a member. */
+/** Only the incarnation in the configuration is recorded, so there is one record per member. */
 function isNamed({ configuration }: RaftState, nodeId: NodeId, incarnation: string): boolean {
   return incarnation !== "" && incarnationOf(configuration, nodeId) === incarnation;
 }
 
 /**
- * The state is not synced, and what is remembered is. So after a power cut, the configuration may be older than the memory,
+ * Peer records are synced, and the state is not. So after a power loss, the configuration may be older than the records
  * until the log or a snapshot has been applied again.
  */
 function mayBeNamedLater({ bootScan, installing, log }: RaftState, { nodeId, incarnation }: Witnessed): boolean {

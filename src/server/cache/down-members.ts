@@ -1,30 +1,31 @@
 /**
  * @module
- * Members that did not answer. They own nothing until they answer again, and are first told which keys to forget.
+ * Tracks members that did not respond. They own no keys until they respond again and have received their pending
+ * invalidations.
  *
- * Each node sees for itself who is away. Where nodes differ in that, a key is loaded once more.
+ * Each node decides for itself which members are unreachable. If nodes disagree, a key is loaded once more.
  */
 
 import type { CacheMember, ForgetAsk, PeerAsk } from "./group.ts";
 import { OwedKeys } from "./pending-invalidations.ts";
 
-/** `ended`: nobody listens there, and nothing is remembered. */
+/** `ended`: the connection was refused, so the process and its cache are gone. */
 export type Sign = "alive" | "silent" | "ended";
 
 export interface AwayOptions {
   readonly members: () => readonly CacheMember[];
   readonly look: (member: CacheMember) => Promise<Sign>;
-  /** Whether the key is forgotten there. */
+  /** Resolves with whether the member has invalidated the key. */
   readonly forget: (member: CacheMember, ask: ForgetAsk) => Promise<boolean>;
 }
 
-/** So often it is seen whether they are back. */
+/** How often unreachable members are probed. */
 const lookMs = 1_000;
 
 interface Away {
-  /** What it does not know yet that it is to forget; null for a process that has ended, which remembers nothing. */
+  /** The invalidations that it has missed; null if its process has ended, and so has no cache. */
   owed: OwedKeys | null;
-  /** Whether it is being asked. */
+  /** Whether a probe is in flight. */
   asked: boolean;
 }
 
@@ -41,7 +42,7 @@ export class AwayMembers {
     return this.#away.has(id);
   }
 
-  /** Whether it may still run, and remember what it is to forget. */
+  /** Whether the member may still be running, and hold values that must be invalidated. */
   isSilent(id: string): boolean {
     return this.#away.has(id) && this.#away.get(id)?.owed !== null;
   }
@@ -52,11 +53,11 @@ export class AwayMembers {
     else if (why === "ended") away.owed = null;
     else away.owed ??= new OwedKeys();
     this.#timer ??= setInterval(() => this.#look(), lookMs).unref();
-    // A process that was killed within an answer seems silent until somebody calls it again.
+    // A process that was killed during a response looks silent until the next call, so probe at once.
     if (away === undefined && why === "silent") this.#look();
   }
 
-  /** False when there is nothing that it would have to forget. */
+  /** Queues an invalidation. Returns false if the member needs none queued. */
   owe(id: string, ask: PeerAsk): boolean {
     const owed = this.#away.get(id)?.owed;
     if (owed === undefined || owed === null) return false;
@@ -90,7 +91,7 @@ export class AwayMembers {
     if (isBack && this.#away.get(member.id) === away) this.#away.delete(member.id);
   }
 
-  /** Whether it has been told everything. */
+  /** Sends the pending invalidations. Resolves with whether all were acknowledged. */
   async #settle(member: CacheMember, away: Away): Promise<boolean> {
     const { owed } = away;
     for (let ask = owed?.next; owed !== null && ask !== undefined; ask = owed.next) {

@@ -1,6 +1,6 @@
 /**
  * @module
- * The settings of a cache group: as `PUT /cache/<group>` takes them, as the cluster stores them, and as they are shown.
+ * The settings of a cache group: parsed from `PUT /cache/<group>`, stored in the cluster, and returned as JSON.
  */
 
 import { originUrl } from "../../base/cache/group-rules.ts";
@@ -12,16 +12,18 @@ import { parseJsonObject } from "../parse/json-text.ts";
 
 export type GroupSource =
   | { readonly kind: "store"; readonly prefix: Uint8Array }
-  /** As `originUrl` gives it. */
+  /** Normalised by `originUrl`. */
   | { readonly kind: "origin"; readonly url: string };
 
-/** Spans of time are as they were written: `30s`. */
+/** Durations keep the form in which they were written: `30s`. */
 export interface GroupSettings {
   readonly bytesMax: number;
   readonly ttl?: string;
   readonly staleWhileRevalidate?: string;
   readonly timeout?: string;
-  /** Absent when off, like `passContentType`: a group without both is stored as level 4 has it. */
+  /**
+   * Absent when off, like `passContentType`, so that a group with neither is stored in the format of cluster version 4.
+   */
   readonly followCacheControl?: true;
   readonly passContentType?: true;
   readonly source: GroupSource;
@@ -49,7 +51,7 @@ export function parseGroup(body: Uint8Array): GroupSettings {
   return settingsOf(parseJsonObject(body));
 }
 
-/** What the cluster has stored; undefined when this release cannot read it. What it does not know is passed over. */
+/** Decodes stored settings, ignoring unknown fields. Returns undefined if this release cannot read them. */
 export function readGroup(document: Uint8Array): GroupSettings | undefined {
   try {
     const known = Object.entries(parseJsonObject(document)).filter(([name]) => names.includes(name));
@@ -60,14 +62,14 @@ export function readGroup(document: Uint8Array): GroupSettings | undefined {
   }
 }
 
-/** The body of a PUT that would make the same group: it is stored, and shown. */
+/** The body of a PUT that would create the same group. This form is stored, and returned by GET. */
 export function groupObject({ source, ...settings }: GroupSettings): object {
   const shown =
     source.kind === "store" ? { store: textOrBase64("prefix", source.prefix) } : { origin: { url: source.url } };
   return { ...settings, source: shown };
 }
 
-/** Milliseconds of a span that was checked; `otherwise` where there is none. */
+/** A validated duration in milliseconds; `fallback` if there is none. */
 export function spanMs(span: string | undefined, otherwise: number): number {
   return span === undefined ? otherwise : (parseDurationMs(span) ?? otherwise);
 }
@@ -82,7 +84,7 @@ function settingsOf(value: object): GroupSettings {
   const timeout = spanIn(fields, "timeout", timeoutMsMax);
   const followCacheControl = isOn(fields, "followCacheControl");
   if (staleWhileRevalidate !== undefined && ttl === undefined && !followCacheControl)
-    throw bad("staleWhileRevalidate of the group needs a ttl: without one, no value is ever past its time");
+    throw bad("staleWhileRevalidate of the group needs a ttl: without one, no value ever expires");
   return {
     bytesMax,
     ...(ttl === undefined ? {} : { ttl }),

@@ -1,62 +1,62 @@
 /**
  * @module
- * What every cache group can do, whatever its source, and what it counts.
+ * The interface and counters of a cache group, whatever its source.
  */
 
 import type { Metadata } from "./source.ts";
 
-/** Who asks, and what that means for the answer. */
+/** A read of one key from a group. */
 export interface CacheAsk {
   readonly key: string;
-  /** Whether another node asks: it is answered from here, and no third one is asked. */
+  /** Whether the request comes from another node. It is then served here, and never forwarded to a third. */
   readonly isPeer: boolean;
-  /** As the request has it. */
+  /** The request's `Authorization` value. */
   readonly authorization: string | undefined;
-  /** How long the caller waits; infinite when it did not say. */
+  /** How long the caller waits; infinite if it set no timeout. */
   readonly waitMs: number;
 }
 
 export interface CacheAnswer {
   /** Null: the source does not have the key. */
   readonly value: Uint8Array | null;
-  /** Of the store, where that is the source; else 0. */
+  /** The store's revision if the store is the source; otherwise 0. */
   readonly revision: number;
-  /** How long another node may believe it. */
+  /** How long another node may cache it. */
   readonly freshMs: number;
   readonly metadata?: Metadata | null;
 }
 
-/** A node's own, since it started; hits and misses are those of its clients. */
+/** One node's counters since it started. Hits and misses count only its clients' reads. */
 export interface GroupCounts {
-  /** Answered from memory. */
+  /** Reads served from memory. */
   readonly hits: number;
   readonly misses: number;
-  /** Went to the source. */
+  /** Loads from the source. */
   readonly loads: number;
-  /** Waited for another's load. */
+  /** Reads that shared a load in flight. */
   readonly deduplicatedLoads: number;
-  /** Loads that the source failed. */
+  /** Loads from the source that failed. */
   readonly loadErrors: number;
-  /** Asked an owner, and were answered. */
+  /** Loads that the key's owner served. */
   readonly peerLoads: number;
-  /** Asked an owner that did not answer, and went to the source instead. */
+  /** Loads that fell back to the source because the owner did not respond. */
   readonly peerErrors: number;
   readonly evictions: number;
   readonly entries: number;
-  /** Of keys and values in memory. */
+  /** The size of the keys and values in memory. */
   readonly bytes: number;
 }
 
 export interface Group {
   readonly counts: GroupCounts;
-  /** At once where it is in memory. */
+  /** Synchronous if the value is in memory. */
   read(ask: CacheAsk): CacheAnswer | Promise<CacheAnswer>;
-  /** At this node alone. */
+  /** Invalidates the key at this node only. */
   forget(key: string): void;
   forgetAll(): void;
 }
 
-/** What goes on counting when the settings of a group change. */
+/** The counters that survive a change of the group's settings. */
 export type GroupTally = { -readonly [Count in Exclude<keyof GroupCounts, "entries" | "bytes">]: number };
 
 export function emptyTally(): GroupTally {
@@ -78,16 +78,16 @@ export interface CacheMember {
   readonly httpAddr: string;
 }
 
-/** What a request to another node is about. */
+/** A cache request to another node. */
 export interface PeerAsk {
   readonly group: string;
   readonly key: string;
-  /** The caller's, which goes along; undefined when it has sent none. */
+  /** The caller's value, which is forwarded; undefined if it sent none. */
   readonly authorization: string | undefined;
 }
 
-/** What another node is to forget. */
+/** An invalidation for another node. */
 export interface ForgetAsk extends PeerAsk {
-  /** All keys of the group, and not this one alone. */
+  /** Invalidates all keys of the group, not only this one. */
   readonly isWholeGroup?: true;
 }

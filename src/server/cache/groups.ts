@@ -1,6 +1,6 @@
 /**
  * @module
- * The cache groups of this node: those of the cluster, and those whose values its program gives.
+ * This node's cache groups: those of the cluster, and those that the embedding program loads.
  */
 
 import type { SettingsView } from "../../actors/ingress/settings.ts";
@@ -23,7 +23,7 @@ export interface GroupParts {
   readonly view: () => StateView;
   readonly peers: Peers;
   readonly caller: HttpCaller;
-  /** As `originUrl` gives them. */
+  /** Normalised by `originUrl`. */
   readonly cacheOrigins: readonly string[];
   readonly keyBytesMax: number;
   readonly valueBytesMax: number;
@@ -31,12 +31,12 @@ export interface GroupParts {
 
 export interface Entry {
   readonly group: Group;
-  /** As `GET /cache/<group>` shows it. */
+  /** The settings as `GET /cache/<group>` returns them. */
   readonly settings: object;
   /** The store's prefix, for a group over the store. */
   readonly prefix: Uint8Array | null;
   readonly tally: GroupTally;
-  /** Of its document; 0 for a group of the program. */
+  /** The log index of the group's settings; 0 for a group of the embedding program. */
   readonly index: number;
 }
 
@@ -64,7 +64,7 @@ export class CacheGroups {
     return this.#sorted().map(([name, { group }]) => ({ name, ...group.counts }));
   }
 
-  /** Settings and counters of each, by name. */
+  /** Each group's settings and counters, sorted by name. */
   get shown(): readonly object[] {
     return this.#sorted().map(([name, entry]) => show(name, entry));
   }
@@ -90,7 +90,7 @@ export class CacheGroups {
     return [...this.#entries].sort(([one], [other]) => (one < other ? -1 : 1));
   }
 
-  /** Groups that have changed begin empty, and count on. */
+  /** Updates the groups from the cluster metadata. A changed group starts empty, but keeps its counters. */
   #follow(): void {
     const documents = this.#parts.documents.list("caches");
     for (const [name, { index }] of this.#entries) if (index > 0 && !documents.has(name)) this.#entries.delete(name);
@@ -106,7 +106,7 @@ export class CacheGroups {
   #ofCluster(name: string, settings: GroupSettings, index: number, tally: GroupTally): Entry {
     const { view, peers, caller, cacheOrigins: allowed, keyBytesMax, valueBytesMax } = this.#parts;
     const { source, bytesMax } = settings;
-    const shared = { settings: groupObject(settings), tally, index };
+    const shared: Omit<Entry, "group" | "prefix"> = { settings: groupObject(settings), tally, index };
     if (source.kind === "store") {
       const { prefix } = source;
       return { ...shared, group: new StoreGroup({ bytesMax, prefix, keyBytesMax }, view, tally), prefix };
@@ -129,7 +129,7 @@ export class CacheGroups {
     const ttlMs = bounds.ttlMs ?? Number.POSITIVE_INFINITY;
     const source = new ProgramSource(name, bounds.timeoutMs, loadFromProgram);
     const group = new OwnedGroup({ name, index: 0, ...bounds, ttlMs }, source, peers, tally);
-    // As the program has named them.
+    // Uses the option names that the program uses.
     const { staleMs: staleWhileRevalidateMs, ...others } = bounds;
     const settings = { ...others, staleWhileRevalidateMs, source: { function: {} } };
     return { group, settings, prefix: null, tally, index: 0 };

@@ -1,6 +1,6 @@
 /**
  * @module
- * One request of this thread to another server, and its whole answer: bounded in time and size, redirects not followed.
+ * An HTTP client for this thread. It buffers the complete response, limits its time and size, and follows no redirects.
  */
 
 import {
@@ -22,14 +22,14 @@ export interface HttpCall {
   /** Sent as it is: nothing is normalised. */
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
-  /** For the whole answer. */
+  /** The timeout for the complete response. */
   readonly timeoutMs: number;
-  /** How long the other side may say nothing once there is a connection; a 102 is a sign of life. Default: the whole time. */
+  /** The idle timeout once connected; a 102 response resets it. Default: `timeoutMs`. */
   readonly silenceMs?: number;
-  /** Asked when a connection is free: it may have been waited for. Default: yes. */
+  /** Checked once a connection is available, since the call may have waited for one. Default: true. */
   readonly isWanted?: () => boolean;
   readonly bodyBytesMax: number;
-  /** For `https:`; default: one that accepts the authorities of the web. */
+  /** For `https:`. Default: an agent that trusts the public CAs. */
   readonly agent?: HttpsAgent;
 }
 
@@ -59,12 +59,12 @@ export class CallError extends Error {
 }
 
 const idleMsMax = 15_000;
-/** With idle connections to so many servers, there is room for one to another. */
+/** Idle connections to this many servers still leave capacity for a connection to another. */
 const serversIdleMax = 16;
 
 /**
- * Of an agent that keeps connections. With so many, calls wait for one, and that counts for their time. Idle ones count, and
- * are not closed for a call to another server: so few are kept.
+ * Options for a keep-alive agent. At `connectionsMax`, calls wait for a connection, which counts towards their timeout.
+ * Idle connections count too, and are not closed for a call to another server, so few are kept.
  */
 export function keptConnections(connectionsMax: number): AgentOptions {
   const idlePerServer = Math.floor((connectionsMax - 1) / serversIdleMax);
@@ -78,7 +78,7 @@ export class HttpCaller {
   readonly #http: HttpAgent;
   #https: HttpsAgent | undefined;
 
-  /** `connectionsMax`: with TLS, and without, each. */
+  /** `connectionsMax` applies separately to HTTP and HTTPS. */
   constructor(connectionsMax: number) {
     this.#connectionsMax = connectionsMax;
     this.#http = new HttpAgent(keptConnections(connectionsMax));
@@ -90,7 +90,7 @@ export class HttpCaller {
       return await this.#send(call);
     } catch (error) {
       if (!(error instanceof StaleConnectionError)) throw error;
-      // The other side had closed the connection while nothing was sent: that says nothing of the server.
+      // The server had closed an idle connection. That does not mean it is down, so retry once.
       return await this.#send(call).catch((again: unknown) => {
         throw again instanceof StaleConnectionError ? new CallError("broken", again.message) : again;
       });
@@ -114,7 +114,7 @@ export class HttpCaller {
     return new Promise((resolve, reject) => {
       const request = (isSecure ? httpsRequest : httpRequest)({ hostname, port, method, path, headers, agent });
       let answered = false;
-      // The call ends here, whatever the destroyed request still says, or does not.
+      // Fail the call here, whether or not the destroyed request emits an error.
       const giveUp = (why: CallFailure, message: string): void => {
         const error = new CallError(why, message);
         fail(error);
@@ -127,7 +127,7 @@ export class HttpCaller {
         reject(isStale ? new StaleConnectionError(cause.message) : failureOf(cause, request.socket));
       };
       request.on("socket", () => {
-        if (call.isWanted?.() === false) giveUp("silent", "another call had no answer");
+        if (call.isWanted?.() === false) giveUp("silent", "another call had no response");
         else patience.begin();
       });
       request.on("information", () => patience.renew());
@@ -150,7 +150,7 @@ export class HttpCaller {
 
 class StaleConnectionError extends Error {}
 
-/** Ends a call that takes too long, or is silent for too long. */
+/** Aborts a call that exceeds its total or idle timeout. */
 class Patience {
   readonly #silenceMs: number | undefined;
   readonly #onOver: (message: string) => void;
@@ -160,14 +160,14 @@ class Patience {
   constructor({ timeoutMs, silenceMs }: HttpCall, onOver: (message: string) => void) {
     this.#silenceMs = silenceMs;
     this.#onOver = onOver;
-    this.#whole = setTimeout(() => onOver(`no answer within ${timeoutMs} ms`), timeoutMs);
+    this.#whole = setTimeout(() => onOver(`no response within ${timeoutMs} ms`), timeoutMs);
   }
 
-  /** From now on the other side is expected to say something. */
+  /** Starts the idle timeout. */
   begin(): void {
     const silenceMs = this.#silenceMs;
     if (silenceMs === undefined) return;
-    this.#silence = setTimeout(() => this.#onOver(`no sign of life for ${silenceMs} ms`), silenceMs);
+    this.#silence = setTimeout(() => this.#onOver(`no data for ${silenceMs} ms`), silenceMs);
   }
 
   renew(): void {
@@ -185,7 +185,7 @@ function collect(response: IncomingMessage, bytesMax: number, patience: Patience
     const chunks: Buffer[] = [];
     let bytes = 0;
     const refuse = (): void => {
-      reject(new CallError("tooLarge", `the answer is larger than ${bytesMax} bytes`));
+      reject(new CallError("tooLarge", `the response is larger than ${bytesMax} bytes`));
       response.destroy();
     };
     if (Number(response.headers["content-length"] ?? 0) > bytesMax) return refuse();
@@ -197,11 +197,11 @@ function collect(response: IncomingMessage, bytesMax: number, patience: Patience
     });
     response.on("end", () => resolve(ownBytes(chunks, bytes)));
     response.on("error", reject);
-    response.on("aborted", () => reject(new CallError("broken", "the connection ended within the answer")));
+    response.on("aborted", () => reject(new CallError("broken", "the connection ended during the response")));
   });
 }
 
-/** A value that is kept must not keep the buffer of a socket, which is larger. */
+/** Copies the chunks, so that a cached value does not retain a socket's larger buffer. */
 function ownBytes(chunks: readonly Buffer[], bytes: number): Uint8Array {
   const own = new Uint8Array(bytes);
   let at = 0;

@@ -1,8 +1,8 @@
 /**
  * @module
- * Group and key as they stand in a path behind `/_geecache/`, and keys as they are put into one.
+ * Parses group and key from a path under `/_geecache/`, and encodes keys for such a path.
  *
- * Within the caches a key is a string whose characters are its bytes (latin1): a Map finds it without a copy.
+ * In the caches, a key is a latin1 string with one character per byte, so a Map finds it without a copy.
  */
 
 import { bad } from "../parse/fields.ts";
@@ -13,7 +13,7 @@ const plain = /^[A-Za-z0-9._~/-]*$/;
 const dotSegment = /(?:^|\/)\.{1,2}(?:\/|$)/;
 
 export interface CachePath {
-  /** As text. */
+  /** Decoded as UTF-8. */
   readonly group: string;
   readonly key: string;
 }
@@ -26,7 +26,7 @@ export function parseCachePath(path: string): CachePath {
   return path.includes("%") ? { group: groupIn(group), key: decoded(key) } : { group, key };
 }
 
-/** A group's name as one segment of a path has it. */
+/** Decodes a group's name from one path segment. */
 export function groupIn(segment: string): string {
   return Buffer.from(decoded(segment), "latin1").toString();
 }
@@ -37,7 +37,7 @@ function decoded(text: string): string {
   return bytes.toString("latin1");
 }
 
-/** Every byte but the unreserved ones and `/` as %XX. */
+/** Percent-encodes every byte except unreserved characters and `/`. */
 export function escapedKey(key: string): string {
   if (plain.test(key)) return key;
   return key.replaceAll(/[^A-Za-z0-9._~/-]/g, (character) => {
@@ -45,7 +45,7 @@ export function escapedKey(key: string): string {
   });
 }
 
-/** Whether a server may take a part of the key for a way out of the folder in which it looks for it. */
+/** Whether the key has a `.` or `..` segment, which could cause path traversal at a server. */
 export function hasDotSegment(key: string): boolean {
   return key.includes(".") && dotSegment.test(key);
 }

@@ -1,6 +1,6 @@
 /**
  * @module
- * Values of an HTTP server: `GET <url><key>`.
+ * Loads values from an HTTP server: `GET <url><key>`.
  */
 
 import { promisify } from "node:util";
@@ -16,9 +16,9 @@ import { escapedKey, hasDotSegment } from "./key.ts";
 import { type Content, loadedOf, type Source, sourceFailed, sourceTooSlow } from "./source.ts";
 
 export interface OriginOptions {
-  /** As `originUrl` gives it. */
+  /** Normalised by `originUrl`. */
   readonly url: string;
-  /** What this node may ask, in the same form. */
+  /** The origins that this node may call, in the same form. */
   readonly allowed: readonly string[];
   readonly timeoutMs: number;
   readonly valueBytesMax: number;
@@ -28,11 +28,11 @@ export interface OriginOptions {
   readonly defaultLifetimeMs: number | undefined;
 }
 
-/** Where the origin is remains between the operator and the node. */
+/** Error details for clients. They never reveal the origin's address. */
 const failures: Readonly<Record<CallFailure, string>> = {
   refused: "the origin cannot be reached",
-  silent: "the origin does not answer",
-  tooLarge: "the origin's answer is larger than a value may be",
+  silent: "the origin does not respond",
+  tooLarge: "the origin's response is larger than a value may be",
   certificate: "the origin's TLS certificate was rejected",
   broken: "the connection to the origin failed",
 };
@@ -62,7 +62,7 @@ export class OriginSource implements Source {
     const response = await this.#ask(key);
     const { status, headers } = response;
     const isMissing = status === 404 || status === 410;
-    if (status !== 200 && !isMissing) throw sourceFailed(`the origin answered ${status}`);
+    if (status !== 200 && !isMissing) throw sourceFailed(`the origin responded with ${status}`);
     const bytes = isMissing ? null : await decodedBody(response, valueBytesMax);
     const type = headers["content-type"] ?? "";
     const metadata = passContentType && mediaType.test(type) ? { contentType: type } : {};
@@ -124,5 +124,5 @@ async function decodedBody({ headers, body }: HttpAnswer, bytesMax: number): Pro
 }
 
 export function originForbidden(url: string): BalsaError {
-  return new BalsaError("FORBIDDEN", `this node may not ask ${url}; --cache-origin can allow it`);
+  return new BalsaError("FORBIDDEN", `this node may not call ${url}; --cache-origin can allow it`);
 }

@@ -1,6 +1,6 @@
 /**
  * @module
- * A group over a slow source: each key has one owner among the live members, who loads it for all.
+ * A group over a slow source. Each key has one owner among the live members, which loads it for all of them.
  */
 
 import { Loads, within } from "../../base/cache/loads.ts";
@@ -11,17 +11,17 @@ import { type Content, loadedOf, type Source } from "./source.ts";
 
 export interface OwnedGroupOptions extends Omit<CacheBounds, "missingMs"> {
   readonly name: string;
-  /** Of its settings; 0 for a group of the program. */
+  /** The log index of the group's settings; 0 for a group of the embedding program. */
   readonly index: number;
-  /** Of a load by the source. */
+  /** The timeout of a load from the source. */
   readonly timeoutMs: number;
   /** Whether the source decides which values may be reused. */
   readonly followCacheControl?: boolean;
 }
 
-/** How long it is remembered that the source does not have a key. */
+/** How long a missing key is cached. */
 const missingMs = 1_000;
-/** How long a hot key of another owner is held here. */
+/** How long a hot key of another owner is cached here. */
 const heldMs = 2_000;
 
 export class OwnedGroup implements Group {
@@ -30,7 +30,10 @@ export class OwnedGroup implements Group {
   readonly #peers: Peers;
   readonly #tally: GroupTally;
   readonly #cache: ReadThrough<Content>;
-  /** Loads by the source. Other nodes wait for these alone: two that take each other for the owner never wait in a circle. */
+  /**
+   * Loads from the source. Peers wait only for these, so two nodes that each take the other for the owner cannot
+   * deadlock.
+   */
   readonly #loads = new Loads<Loaded<Content>>();
   readonly #hot = new HotKeys();
 
@@ -82,13 +85,13 @@ export class OwnedGroup implements Group {
     return answerOf(value, Math.min(value === null ? missingMs : keepMs, this.#options.ttlMs, keepMs));
   }
 
-  /** By the owner, or by the source when that is this node or does not answer. */
+  /** Loads from the owner, or from the source if this node is the owner or the owner does not respond. */
   async #load(ask: CacheAsk): Promise<Loaded<Content>> {
     const owner = this.#peers.ownerOf(ask.key);
     return (owner && (await this.#loadBy(owner, ask))) ?? (await this.#loadHere(ask.key));
   }
 
-  /** As `#load`, without waiting for another load at this node. */
+  /** Like `#load`, but never shares another load at this node. */
   async #loadAlone(ask: CacheAsk): Promise<Loaded<Content>> {
     const owner = this.#peers.ownerOf(ask.key);
     return (owner && (await this.#loadBy(owner, ask))) ?? (await this.#ask(ask.key));
@@ -132,9 +135,9 @@ function answerOf(content: Content | null, freshMs: number): CacheAnswer {
   return { value: content?.bytes ?? null, revision: 0, freshMs, metadata: content };
 }
 
-/** A key is hot when it is asked for again within this time, or a little later. */
+/** A key is hot if it is requested again within this time, or a little later. */
 const windowMs = 5_000;
-/** In one window; what comes after is not counted. */
+/** Maximum keys tracked in one window; further keys are not counted. */
 const keysMax = 10_000;
 
 export class HotKeys {
@@ -142,7 +145,7 @@ export class HotKeys {
   #before: ReadonlySet<string> = new Set();
   #beganAtMs = Number.NEGATIVE_INFINITY;
 
-  /** Counts this question, too. `nowMs`: a monotonic clock. */
+  /** Also records this request. `nowMs` is from a monotonic clock. */
   isHot(key: string, nowMs: number): boolean {
     const sinceMs = nowMs - this.#beganAtMs;
     if (sinceMs >= windowMs) {

@@ -1,7 +1,7 @@
 /**
  * @module
- * The caches of the other members: who owns a key, what an owner says, and who does not answer. All calls of caches to
- * members leave here.
+ * The client for the caches of other members: finds a key's owner, loads from it, and tracks unreachable members. All
+ * cache calls to members go through here.
  */
 
 import { parseAddress } from "../../base/address/address.ts";
@@ -22,21 +22,21 @@ export interface PeerOptions extends PeerCredentialOptions {
   readonly valueBytesMax: number;
   readonly connectionsMax: number;
   readonly members: () => readonly CacheMember[];
-  /** Of this node's ports: other nodes are asked as they ask it. */
+  /** The TLS settings of this node's ports. It calls other nodes the same way that they call it. */
   readonly credentialsOf: (port: TlsPort) => PortTls;
 }
 
-/** What an owner is asked for. */
+/** A load from a key's owner. */
 export interface LoadAsk extends PeerAsk {
-  /** Of the group's settings that this node goes by: the owner waits until it knows them. */
+  /** The log index of the group's settings at this node. The owner waits until it has applied that index. */
   readonly groupIndex: number;
 }
 
-/** What an owner said. */
+/** An owner's response to a load. */
 export interface OwnedValue {
   /** Null when its source does not have the key. */
   readonly value: Uint8Array | null;
-  /** How long that may be believed. */
+  /** How long the result may be cached. */
   readonly freshMs: number;
   readonly metadata?: Metadata;
 }
@@ -46,15 +46,15 @@ interface MemberCall extends Pick<HttpCall, "method" | "path" | "timeoutMs" | "i
   readonly fields?: Readonly<Record<string, string>>;
 }
 
-/** Names the node that asks. Who is asked so answers by itself, and never asks another. */
+/** Names the calling node. A node serves such a request itself, and never forwards it. */
 export const peerField = "balsa-cache-peer";
 export const freshField = "balsa-cache-fresh-ms";
 export const groupIndexField = "balsa-cache-group-index";
-/** With DELETE: the whole group is forgotten. */
+/** With DELETE: invalidates the entire group. */
 export const wholeGroupField = "balsa-cache-whole-group";
-/** A member that says nothing for so long is passed over. While its source is slow, an owner says that it is alive. */
+/** A member that sends nothing for this long is skipped. While its source is slow, an owner sends keep-alives. */
 export const silenceMs = 1_000;
-/** Beside the time that the source may take. */
+/** Added to the source's timeout, for the network. */
 const wayMs = 500;
 const problemBytesMax = 64 * 1024;
 
@@ -77,7 +77,7 @@ export class Peers {
     });
   }
 
-  /** Undefined: this node does. */
+  /** Returns undefined if this node owns the key. */
   ownerOf(key: string): CacheMember | undefined {
     const { nodeId, members } = this.#options;
     const owner = ownerOf(
@@ -87,7 +87,10 @@ export class Peers {
     return owner?.id === nodeId ? undefined : owner;
   }
 
-  /** Undefined when the member is to be passed over. Throws what its source failed with: another load would meet it too. */
+  /**
+   * Resolves with undefined if the owner must be skipped. Rethrows an error of its source, since a local load would
+   * fail too.
+   */
   async load(owner: CacheMember, ask: LoadAsk, timeoutMs: number): Promise<OwnedValue | undefined> {
     const fields = { [groupIndexField]: String(ask.groupIndex) };
     const answer = await this.#ask(owner, "GET", ask, { fields, timeoutMs: timeoutMs + wayMs });
@@ -102,8 +105,9 @@ export class Peers {
   }
 
   /**
-   * Gives the ids of members that may still have the key. Those that do not answer are told when they do. Throws INTERNAL
-   * if a member rejects this node's credentials, which no retry would change.
+   * Invalidates the key at all other members, and returns the ids of those that may still have it. Unreachable members
+   * get the invalidation once they respond. Throws INTERNAL if a member rejects this node's credentials, which no retry
+   * would change.
    */
   async forget(ask: PeerAsk): Promise<readonly string[]> {
     const { nodeId, members } = this.#options;
@@ -115,7 +119,7 @@ export class Peers {
         const answer = this.#away.isSilent(id) ? undefined : await this.#tellToForget(member, ask);
         if (isForgotten(answer)) return [];
         if (answer !== undefined && isRejected(answer)) rejecting.push(id);
-        // A process that has ended remembers nothing. Who refuses to forget is here, and is named.
+        // A process that has ended has no cache. A member that rejects the invalidation is running, and is reported.
         return this.#away.has(id) && !this.#away.owe(id, ask) ? [] : id;
       }),
     );
@@ -144,7 +148,7 @@ export class Peers {
     }
   }
 
-  /** Undefined when the member did not answer: then it is away. */
+  /** Resolves with undefined if the member did not respond, and marks it unreachable. */
   async #ask(
     member: CacheMember,
     method: "GET" | "DELETE",
@@ -153,14 +157,14 @@ export class Peers {
   ): Promise<HttpAnswer | undefined> {
     const path = `/_geecache/${encodeURIComponent(ask.group)}/${escapedKey(ask.key)}`;
     try {
-      // Once it is away no reader waits for it, also not who had asked before. What it is to forget it is told all the same.
+      // Reads skip an unreachable member, even those queued earlier. Invalidations are sent regardless.
       const isWanted = (): boolean => method === "DELETE" || !this.#away.isSilent(member.id);
       return await this.#credentials.send(member.id, ask.authorization, (authorization) =>
         this.#send(member, { method, path, authorization, fields, timeoutMs, isWanted }),
       );
     } catch (error) {
       if (!(error instanceof CallError)) throw error;
-      // A value that is too large to be taken says nothing of who has it.
+      // An oversized value does not mean that the member is unreachable.
       if (error.why !== "tooLarge") this.#away.add(member.id, error.why === "refused" ? "ended" : "silent");
       return undefined;
     }
@@ -168,7 +172,7 @@ export class Peers {
 
   async #send({ httpAddr }: CacheMember, { authorization, fields, ...asked }: MemberCall): Promise<HttpAnswer> {
     const address = parseAddress(httpAddr);
-    if (address === null) throw new CallError("broken", `${httpAddr} is no address`);
+    if (address === null) throw new CallError("broken", `${httpAddr} is not an address`);
     const call = {
       hostname: address.host,
       port: address.port,
@@ -190,7 +194,7 @@ export class Peers {
         if (!isPlainAnswer(error) || at + 1 === schemes.length) throw error;
       }
     }
-    throw new CallError("broken", `there is no way to ask ${httpAddr}`);
+    throw new CallError("broken", `there is no way to call ${httpAddr}`);
   }
 }
 
@@ -204,7 +208,7 @@ function metadataIn({ headers }: HttpAnswer): Metadata {
   };
 }
 
-/** Whether the response to a DELETE shows that the member has nothing left to forget. */
+/** Whether the response to a DELETE shows that the member has nothing left to invalidate. */
 function isForgotten(answer: HttpAnswer | undefined): boolean {
   return answer?.status === 204 || answer?.status === 404;
 }
@@ -217,7 +221,7 @@ function problemIn(body: Uint8Array): { readonly code: string; readonly detail: 
       if (isErrorCode(code) && typeof detail === "string") return { code, detail };
     }
   } catch {
-    // Whatever answers there is no node.
+    // The server at that address is not a Balsa node.
   }
   return { code: "", detail: "" };
 }

@@ -1,26 +1,26 @@
 /**
  * @module
- * What a member that does not answer is to forget once it does.
+ * The invalidations to send to an unreachable member once it responds again.
  */
 
 import type { ForgetAsk, PeerAsk } from "./group.ts";
 
-/** Of more keys, their groups are forgotten whole. */
+/** Above this many keys, their entire groups are invalidated instead. */
 const keysMax = 10_000;
 
 export class OwedKeys {
-  /** By group and key; a group that is forgotten whole has no key there. */
+  /** Keyed by `group/key`, or by `group/` for an entire group. */
   #asks = new Map<string, ForgetAsk>();
 
-  /** By group, the newest: an older one may be over when the member is told. */
+  /** The newest token for each group: an older one may have expired by the time the invalidation is sent. */
   readonly #tokens = new Map<string, string | undefined>();
 
-  /** What is to be told next; undefined when there is nothing. */
+  /** The next invalidation to send; undefined if there is none. */
   get next(): ForgetAsk | undefined {
     return this.#asks.values().next().value;
   }
 
-  /** As it is to be sent. */
+  /** Returns the request with its group's newest token. */
   withToken(ask: ForgetAsk): ForgetAsk {
     return { ...ask, authorization: this.#tokens.get(ask.group) };
   }
@@ -35,7 +35,7 @@ export class OwedKeys {
     this.#asks = new Map(groups);
   }
 
-  /** The member has forgotten it. What was added for the same key meanwhile stays. */
+  /** Removes an acknowledged invalidation. One that was added for the same key meanwhile stays. */
   settle(ask: ForgetAsk): void {
     const id = ask.isWholeGroup === true ? `${ask.group}/` : `${ask.group}/${ask.key}`;
     if (this.#asks.get(id) === ask) this.#asks.delete(id);

@@ -32,7 +32,7 @@ export class ProgramLoads {
     });
   }
 
-  /** Loads that the program has not answered, and whose time is not over. */
+  /** The number of loads that have neither finished nor timed out. */
   get size(): number {
     return this.#waiting.size;
   }
@@ -44,7 +44,7 @@ export class ProgramLoads {
       this.#waiting.set(loadId, { resolve, reject });
       this.#edge.send([{ kind: "loadValue", loadId, group, key }]);
     });
-    // The function may never end.
+    // The function may never return.
     return within(loading, timeoutMs).finally(() => this.#waiting.delete(loadId));
   }
 
@@ -57,7 +57,7 @@ export class ProgramLoads {
     const waiting = this.#waiting.get(message.loadId);
     switch (message.kind) {
       case "valueLoaded":
-        // A copy: a view would keep its whole frame.
+        // Copy the value: a view would retain its entire frame.
         return waiting?.resolve(message.value && new Uint8Array(message.value));
       case "valueFailed":
         return waiting?.reject(new Error("the function failed"));
@@ -81,7 +81,7 @@ export class ProgramSource implements Source {
     this.#load = load;
   }
 
-  /** The function is given text: a key that is none is not there. */
+  /** The function takes a string, so a key that is not UTF-8 counts as missing. */
   async load(key: string): Promise<Loaded<Content>> {
     const bytes = Buffer.from(keyBytes(key));
     if (!isUtf8(bytes)) return loadedOf(null);

@@ -37,5 +37,5 @@ export function sourceFailed(detail: string): BalsaError {
 }
 
 export function sourceTooSlow(timeoutMs: number): BalsaError {
-  return new BalsaError("TIMEOUT", `the source of the group did not answer within ${timeoutMs} ms`);
+  return new BalsaError("TIMEOUT", `the source of the group did not respond within ${timeoutMs} ms`);
 }

@@ -1,10 +1,10 @@
 /**
  * @module
- * A group over the store. Each node reads its own copy of it, so there are no owners.
+ * A group over the store. Each node reads its own replica, so keys have no owners.
  *
- * A value in memory is exact at the revision at which it was read. When the store has moved on since, the key's record says
- * whether the value is still the present one. So nothing old is ever given: not after a write was answered here, nor after
- * a snapshot was installed, and no change has to be followed.
+ * A cached value is exact at the revision at which it was read. If the store has advanced since, the key's record shows
+ * whether the value is still current. So a stale value is never returned, neither after a write was acknowledged here
+ * nor after a snapshot was installed, and no invalidation is needed.
  */
 
 import { KeptValues } from "../../base/cache/kept-values.ts";
@@ -22,7 +22,7 @@ export interface StoreGroupOptions {
 interface KeptRecord {
   readonly value: Uint8Array;
   readonly modRevision: number;
-  /** The value is the key's at this revision. */
+  /** The latest revision at which the value is known to be current. */
   revision: number;
 }
 
@@ -61,7 +61,7 @@ export class StoreGroup implements Group {
       return { value: null, revision, freshMs: 0 };
     }
     const { modRevision } = record;
-    // A copy: what the store gives may be a part of something larger.
+    // Copy the value: the store may return a view of a larger buffer.
     const value = new Uint8Array(record.value);
     this.#kept.set(key, { value, modRevision, revision }, key.length + value.length);
     return { value, revision, freshMs: 0 };

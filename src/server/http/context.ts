@@ -13,12 +13,12 @@ import { createPageBudget } from "./keys/page.ts";
 
 export type ExchangeCall = Call<Exchange>;
 
-/** Where a request was sent. */
+/** The parsed request target. */
 export interface Target {
   readonly path: string;
   /** What follows the `?`. */
   readonly query: string;
-  /** What stands for `:id` in the path, as it was sent; empty where the path has none. */
+  /** The raw value of `:id` in the path; empty if the route has none. */
   readonly id: string;
 }
 
@@ -26,7 +26,7 @@ export class Context {
   readonly service: Service;
   readonly options: HttpOptions;
   readonly pages: ByteBudget = createPageBudget();
-  /** Bodies of requests that are not answered yet. */
+  /** The budget for the bodies of pending requests. */
   readonly #bodies: ByteBudget;
 
   constructor(service: Service, options: HttpOptions) {
@@ -40,7 +40,7 @@ export class Context {
     this.receive(call, this.options.bodyBytesMax, onBody);
   }
 
-  /** Reads the body, then goes on with it. Called once nothing but the body can be wrong with the request itself. */
+  /** Reads the body and passes it to `onBody`. Call it after the rest of the request is validated. */
   receive({ request: exchange }: ExchangeCall, bytesMax: number, onBody: (body: Uint8Array) => void): void {
     const { request } = exchange;
     this.service.assertOpen();

@@ -1,6 +1,6 @@
 /**
  * @module
- * From a request to those who answer it.
+ * Routes each request to its handler.
  */
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
@@ -37,12 +37,12 @@ export class Router {
     this.#audit.flush();
   }
 
-  /** Of this port. */
+  /** Updates the TLS credentials of the HTTP port. */
   setCredentials(credentials: Credentials): void {
     this.#guard.setCredentials(credentials);
   }
 
-  /** Answers the request, at once or later; never throws. */
+  /** Responds to the request, at once or later. Never throws. */
   onRequest(exchange: Exchange): void {
     exchange.closing ||= this.#service.stopping;
     exchange.audit = this.#audit.logIfDenied;
@@ -54,7 +54,7 @@ export class Router {
     }
   }
 
-  /** The client is gone, or has been answered otherwise. */
+  /** Cancels the request: its client has disconnected, or has received another response. */
   abandon(exchange: Exchange): void {
     exchange.audit?.(exchange, abandoned);
     exchange.answered = true;
@@ -65,7 +65,7 @@ export class Router {
   redirect(exchange: Exchange, httpAddr: string): void {
     const { socket, url = "/" } = exchange.request;
     const sendOn = (scheme: Scheme): void => exchange.send(307, ["Location", `${scheme}://${httpAddr}${url}`], "");
-    // A cluster goes from plain connections to TLS by way of both.
+    // A cluster that migrates to TLS has members with either scheme.
     if (this.#context.options.tls.mode === "off") return sendOn("http");
     this.#schemes.for(httpAddr, socket).then(sendOn, (error: unknown) => this.#service.fail(exchange, error));
   }
@@ -75,7 +75,7 @@ export class Router {
     const url = request.url ?? "";
     const method = request.method ?? "";
     if (request.httpVersionMajor !== 1)
-      throw new BalsaError("BAD_REQUEST", "only HTTP/1.0 and HTTP/1.1 are spoken here");
+      throw new BalsaError("BAD_REQUEST", "only HTTP/1.0 and HTTP/1.1 are supported");
     if (url.charCodeAt(0) !== 0x2f) throw new BalsaError("BAD_REQUEST", "the request target is not a path");
     if (isPreflight(request)) return answerPreflight(exchange);
     const { tokens } = this.#context.options;
@@ -110,7 +110,7 @@ export class Router {
   }
 }
 
-/** Every change, and the one read that takes all data out of the cluster. */
+/** True for every change, and for the one read that exports all data. */
 function isAudited(method: string | undefined, path: string): boolean {
   return method === "GET" ? path === "/snapshot" : method !== "HEAD";
 }

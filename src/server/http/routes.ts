@@ -1,6 +1,6 @@
 /**
  * @module
- * All paths that there are, and who answers each. Paths are compared raw: nothing is normalised.
+ * The route table: every path and its handlers. Paths are compared raw, without normalisation.
  */
 
 import type { IncomingMessage } from "node:http";
@@ -51,13 +51,16 @@ const admin = (handler: GuardedEndpoint["handler"]): Endpoint => ({ scope: "admi
 const data = (handler: GuardedEndpoint["handler"]): Endpoint => ({ scope: "data", handler });
 
 interface RouteEntry {
-  /** Who takes GET takes HEAD. */
+  /** Every GET route also serves HEAD. */
   readonly methods: Readonly<Partial<Record<Method, Endpoint>>>;
-  /** Whether reading it says how the node and its cluster are. That is answered even when the node takes nothing else. */
+  /**
+   * Whether a GET reports the status of the node or its cluster. It is served even when the node is at its connection
+   * limit.
+   */
   readonly observes?: true;
 }
 
-/** By path. `:id` stands for one segment, and a last `/*` for all that follows, if anything does. */
+/** Keyed by path. `:id` matches one segment, and a trailing `/*` matches the rest, which may be empty. */
 const table: Readonly<Record<`/${string}`, RouteEntry>> = {
   "/key/*": { methods: { GET: data(getKey), PUT: data(putKey), DELETE: data(deleteKey) } },
   "/key": { methods: { POST: data(putKeys) } },
@@ -88,7 +91,7 @@ const table: Readonly<Record<`/${string}`, RouteEntry>> = {
 };
 
 export interface Route {
-  /** By the method as it was sent. */
+  /** Keyed by the request's method. */
   readonly endpoints: ReadonlyMap<string, Endpoint>;
   readonly observes: boolean;
 }
@@ -104,7 +107,7 @@ interface Pattern {
   readonly route: Route;
 }
 
-/** Every way into the node: for the test that tries each with each kind of token. */
+/** Lists all endpoints, for the test that tries each with each kind of token. */
 export function everyEndpoint(): readonly { readonly path: string; readonly method: string }[] {
   return Object.entries(table).flatMap(([path, { methods }]) =>
     Object.keys(methods).map((method) => ({ path, method })),
@@ -124,7 +127,7 @@ for (const [path, { methods, observes = false }] of Object.entries(table)) {
   else byPath.set(path, route);
 }
 
-/** Its root belongs to it, unless that has an entry of its own. */
+/** The subtree includes its root, unless the root has an entry of its own. */
 function addSubtree(root: string, route: Route): void {
   subtrees.push({ prefix: `${root}/`, found: { route, id: "" } });
   if (!Object.hasOwn(table, root)) byPath.set(root, route);
@@ -135,7 +138,7 @@ export interface Found {
   readonly id: string;
 }
 
-/** `path` is what stands before the `?`. Undefined where there is nothing. */
+/** `path` excludes the query. Returns undefined if no route matches. */
 export function findRoute(path: string): Found | undefined {
   for (const { prefix, found } of subtrees) if (path.startsWith(prefix)) return found;
   const route = byPath.get(path);

@@ -1,6 +1,7 @@
 /**
  * @module
- * The listener: node:http with a limit on everything, a quick lane before it, and an answer to whatever cannot be parsed.
+ * The HTTP listener: node:http with a limit on everything, a fast path in front of it, and a response to every parse
+ * error.
  */
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
@@ -25,7 +26,7 @@ import { type LaneOptions, openLane } from "./fast-path/lane.ts";
 import { Router } from "./router.ts";
 import { isObservation } from "./routes.ts";
 
-/** As many wait in the kernel to be accepted, if it allows that: one that finds no place there tries again only after 1 s. */
+/** The listen backlog, if the kernel allows this much. A client that finds it full retries only after 1 s. */
 const backlogMax = 4_096;
 const drainPollMs = 20;
 const slash = 0x2f;
@@ -52,15 +53,15 @@ export class HttpServer {
       headersTimeout: options.headersTimeoutMs,
       requestTimeout: options.requestTimeoutMs,
       connectionsCheckingInterval: options.connectionsCheckingIntervalMs,
-      // Its timer would be made anew for every request; `#sweep` does the same for all connections at once.
+      // node:http would create a timer for every request; `#sweep` does the same for all connections at once.
       keepAliveTimeout: 0,
       requireHostHeader: false,
       noDelay: true,
     });
-    // Those that are being closed count.
+    // Connections that are being closed count too.
     server.maxConnections = options.connectionsMax + 2 * options.refusedConnectionsMax;
     server.maxRequestsPerSocket = 0;
-    // node:http drops what exceeds its count of fields without a word: a condition or a second Host would go unseen.
+    // node:http silently drops headers beyond its count limit, so a condition or a second Host would be missed.
     // `maxHeaderSize` bounds them.
     server.maxHeadersCount = 0;
     // A client may half-close the connection and still read its response. The property is undocumented, and node:http has
@@ -78,13 +79,13 @@ export class HttpServer {
     this.#sweeper = setInterval(() => this.#sweep(), options.connectionsCheckingIntervalMs).unref();
   }
 
-  /** Of the port that it listens on: for connections from now on. */
+  /** Updates the HTTP port's TLS credentials, for new connections. */
   setCredentials(credentials: Credentials): void {
     this.#acceptor?.setCredentials(credentials);
     this.#router.setCredentials(credentials);
   }
 
-  /** PEM: those of the other nodes' certificates. */
+  /** Sets the CA certificates of the other nodes (PEM). */
   setPeerAuthorities(authorities: string): void {
     this.#acceptor?.setPeerAuthorities(authorities);
   }
@@ -116,12 +117,13 @@ export class HttpServer {
   async stop(graceMs: number): Promise<void> {
     clearInterval(this.#sweeper);
     this.#acceptor?.close();
-    // node:http's own `close` cuts answers that are written and not taken yet: it counts their connections as idle.
+    // node:http's own `close` would cut off responses that are written but not yet sent: it counts their connections as
+    // idle.
     const closed = new Promise<void>((resolve) => {
       TcpServer.prototype.close.call(this.#server, () => resolve());
     });
     this.#router.stop();
-    // A request may be on its way on those that have not asked yet.
+    // Keep connections without a request so far: one may be in transit.
     for (const [socket, connection] of this.#connections)
       if (connection.hasAsked && !isBusy(socket, connection)) socket.destroy();
     const until = performance.now() + graceMs;
@@ -136,14 +138,14 @@ export class HttpServer {
     return false;
   }
 
-  /** Cuts connections on which nothing has moved for too long: idle ones, and those that do not take their answer. */
+  /** Closes connections without traffic for too long: idle ones, and those whose client does not read its response. */
   #sweep(): void {
     const { headersTimeoutMs, keepAliveTimeoutMs, silenceTimeoutMs } = this.#options;
     const nowMs = performance.now();
     this.#accounts.slow.sweep(nowMs);
     for (const [socket, connection] of this.#connections) {
       const silentMs = connection.silentMs(nowMs);
-      // node:http says the same to those that it serves.
+      // node:http sends the same error on the connections that it serves.
       if (connection.isMute && silentMs >= headersTimeoutMs) connection.refuse("REQUEST_TIMEOUT", notInTime);
       if (silentMs >= (isBusy(socket, connection) ? silenceTimeoutMs : keepAliveTimeoutMs)) socket.destroy();
     }
@@ -166,7 +168,7 @@ export class HttpServer {
     );
   }
 
-  /** Each connection begins in the quick lane. */
+  /** Starts each connection on the fast path. */
   #openLanes(server: Server): void {
     const options: LaneOptions = {
       headerBytesMax: this.#options.headerBytesMax,
@@ -200,7 +202,7 @@ export class HttpServer {
     const isGuest = !connection.hasAsked && !this.#connections.onAsked(socket);
     connection.hasAsked = true;
     if (isGuest) return this.#onGuest(connection, arrival);
-    // Without a socket it came before the one ahead of it was answered.
+    // A response has no socket yet if its request is pipelined behind a pending one.
     if (arrival.response.socket === null && connection.postpone(arrival)) return;
     this.#onRequest(connection, arrival);
   }
@@ -212,7 +214,7 @@ export class HttpServer {
     if (!exchange.answered) connection.hold(exchange);
   }
 
-  /** The only request of a connection beyond those that are served. */
+  /** Handles the only request of an overflow connection. */
   #onGuest(connection: Connection, arrival: Arrival): void {
     connection.hearNoMore();
     const exchange = this.#begin(arrival);
@@ -241,14 +243,14 @@ export class HttpServer {
       socket.destroy();
       return;
     }
-    // The rest of the request may have been sent long ago, and waits for this side to read it.
+    // The client may have sent the rest of the request long ago: this side has paused reading.
     if (error.code === "ERR_HTTP_REQUEST_TIMEOUT" && connection.isHeldBack) return;
     const [code, detail] = describeParseError(error);
     connection.refuse(code, detail);
   }
 }
 
-/** Whether an answer is owed, or not taken yet. */
+/** Whether a response is pending, or not fully sent. */
 function isBusy(socket: Socket, connection: Connection): boolean {
   return connection.isBusy || socket.writableLength > 0;
 }
@@ -260,7 +262,7 @@ function bindFailure(error: NodeJS.ErrnoException): string {
     case "EADDRNOTAVAIL":
       return "is not an address of this machine";
     case "EACCES":
-      return "needs more rights than this process has";
+      return "needs more privileges than this process has";
     case undefined:
     default:
       return `cannot be listened on: ${error.message}`;

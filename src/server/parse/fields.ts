@@ -1,6 +1,7 @@
 /**
  * @module
- * Fields of JSON objects and of queries, taken one by one: each is checked for its kind, none is left over.
+ * Typed access to the fields of JSON objects and queries. Each field's type is checked, and unknown fields are
+ * rejected.
  */
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
@@ -12,7 +13,7 @@ const base64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$
 
 export class Fields {
   readonly #values: ReadonlyMap<string, unknown>;
-  /** What the object is, for the words of a refusal. */
+  /** The object's name in error messages. */
   readonly what: string;
 
   private constructor(values: ReadonlyMap<string, unknown>, what: string) {
@@ -30,7 +31,7 @@ export class Fields {
     return new Fields(new Map(entries), what);
   }
 
-  /** The parameters of a query, all of which are known. */
+  /** Wraps query parameters whose names are already validated. */
   static ofQuery(parameters: ReadonlyMap<string, string>): Fields {
     return new Fields(parameters, "the query");
   }
@@ -43,7 +44,7 @@ export class Fields {
     return this.#values.get(name);
   }
 
-  /** The only field that is there. */
+  /** Returns the name of the only field. Throws unless there is exactly one, and it is among `names`. */
   only<Name extends string>(names: readonly Name[]): Name {
     const name = names.find((each) => this.has(each));
     if (name !== undefined && this.#values.size === 1) return name;
@@ -65,7 +66,7 @@ export class Fields {
     return choice;
   }
 
-  /** A whole number from 0 that JSON has not rounded. */
+  /** A non-negative safe integer. */
   whole(name: string): number | undefined {
     const value = this.#values.get(name);
     if (value === undefined) return undefined;
@@ -84,13 +85,13 @@ export class Fields {
   bytes(name: string): Uint8Array | undefined {
     const [text, encoded] = [this.text(name), this.text(`${name}Base64`)];
     if (text !== undefined && encoded !== undefined)
-      throw bad(`${this.what} has both ${name} and ${name}Base64, of which one says it`);
+      throw bad(`${this.what} has both ${name} and ${name}Base64: use only one`);
     if (encoded === undefined) return text === undefined ? undefined : encodeText(text, `${name} of ${this.what}`);
     if (!base64.test(encoded)) throw bad(`${name}Base64 of ${this.what} is not base64`);
     return Buffer.from(encoded, "base64");
   }
 
-  /** As `bytes`, of a key. */
+  /** Like `bytes`, for a required key. */
   key(name: string, keyBytesMax: number): Uint8Array {
     const key = this.bytes(name);
     if (key === undefined) throw bad(`${this.what} has neither ${name} nor ${name}Base64`);
@@ -98,7 +99,7 @@ export class Fields {
     return checkedKey(key, keyBytesMax);
   }
 
-  /** As `bytes`, of a value. Throws VALUE_TOO_LARGE. */
+  /** Like `bytes`, for a required value. Throws VALUE_TOO_LARGE. */
   value(name: string, valueBytesMax: number): Uint8Array {
     const value = this.bytes(name);
     if (value === undefined) throw bad(`${this.what} has neither ${name} nor ${name}Base64`);
@@ -116,13 +117,13 @@ export class Fields {
   }
 }
 
-/** The UTF-8 of `text`. Throws BAD_REQUEST when it is no text. */
+/** Encodes `text` as UTF-8. Throws BAD_REQUEST if it has a lone surrogate. */
 export function encodeText(text: string, what: string): Uint8Array {
-  if (loneSurrogate.test(text)) throw bad(`${what} holds half a surrogate pair, which is no text`);
+  if (loneSurrogate.test(text)) throw bad(`${what} holds half a surrogate pair, which is not valid Unicode`);
   return Buffer.from(text);
 }
 
-/** A key, or where a range begins or ends. */
+/** Checks the length of a key or a range bound. */
 export function checkedKey(key: Uint8Array, keyBytesMax: number): Uint8Array {
   if (key.length <= keyBytesMax) return key;
   throw bad(`a key has ${key.length} bytes, at most ${keyBytesMax} are allowed`);

@@ -1,6 +1,7 @@
 /**
  * @module
- * Keys and their records in JSON: bytes are text where they are UTF-8, and base64 under another name elsewhere.
+ * Keys and their records as JSON. Bytes are text if they are valid UTF-8, and otherwise base64 under a name that ends
+ * in `Base64`.
  */
 
 import { isUtf8 } from "node:buffer";
@@ -10,7 +11,7 @@ const [quote, backslash] = [0x22, 0x5c];
 
 type ItemRecord = Omit<KeyRecord, "value"> & { readonly value: Uint8Array | null };
 
-/** Without a value where it is null. */
+/** Omits the value if it is null. */
 export function itemObject(key: Uint8Array, record: ItemRecord): object {
   const { value, createRevision, modRevision, version, leaseId } = record;
   return {
@@ -39,7 +40,7 @@ function memberText(name: string, bytes: Uint8Array): string {
     : `"${name}Base64":"${buffer.toString("base64")}"`;
 }
 
-/** Whether the bytes are the characters of a JSON string, one each: printable ASCII without quotes and backslashes. */
+/** Whether the bytes need no escaping in a JSON string: printable ASCII without quotes and backslashes. */
 function standsForItself(bytes: Uint8Array): boolean {
   for (let at = 0; at < bytes.length; at++) {
     const byte = bytes[at] ?? 0;

@@ -1,6 +1,6 @@
 /**
  * @module
- * JSON as bodies carry it (RFC 8259), refused where two readers could understand it differently.
+ * Parses JSON bodies (RFC 8259), and rejects text that two parsers could interpret differently.
  */
 
 import { parseJsonText, placeOf } from "../../base/json/parse.ts";
@@ -8,12 +8,12 @@ import { inspectNames, type JsonBounds } from "../../base/json/repeated-name.ts"
 import { decodeJsonText } from "../../base/json/text.ts";
 import { bad, shown } from "./fields.ts";
 
-/** Twice what the largest body needs that any route takes. */
+/** Twice what the largest valid body of any route needs. */
 const bounds: JsonBounds = { marksMax: 50_000, depthMax: 128 };
 
 /**
- * Throws BAD_REQUEST for text that is no JSON object, and for any object in it that names a field twice. It does so too
- * for text that would block the thread: a few megabytes of braces take half a second to parse and check.
+ * Throws BAD_REQUEST for text that is not a JSON object, or has a duplicate field in any object. Also throws for text
+ * that would block the thread: a few megabytes of braces take half a second to parse and check.
  */
 export function parseJsonObject(body: Uint8Array): object {
   const text = textOf(body);
@@ -36,7 +36,7 @@ function textOf(body: Uint8Array): string {
   throw bad(`the body is not JSON: it is ${decoded.encoding}, and JSON is sent as UTF-8`);
 }
 
-/** The body of a request that has nothing to say: none, or an empty object. */
+/** Accepts only an empty body or an empty object. */
 export function parseNothing(body: Uint8Array): void {
   if (body.length > 0) parseFields(body, []);
 }

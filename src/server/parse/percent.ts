@@ -1,13 +1,13 @@
 /**
  * @module
- * Percent-encoding (RFC 3986 §2.1), undone once.
+ * Decodes percent-encoding (RFC 3986 §2.1), exactly once.
  */
 
 const percent = 0x25;
 
 /**
- * The bytes that `text` stands for; its characters are bytes (latin1), as node:http gives them. Undefined when a `%` has
- * no two hexadecimal digits behind it.
+ * Decodes `text`, whose characters are bytes (latin1), as node:http provides them. Returns undefined if a `%` is not
+ * followed by two hexadecimal digits.
  */
 export function percentDecode(text: string): Buffer | undefined {
   const raw = Buffer.from(text, "latin1");
@@ -25,7 +25,7 @@ export function percentDecode(text: string): Buffer | undefined {
   return raw.subarray(0, length);
 }
 
-/** -1 for what is none. */
+/** Returns -1 for anything but a hexadecimal digit. */
 function hexDigit(code: number | undefined): number {
   if (code === undefined) return -1;
   if (code >= 0x30 && code <= 0x39) return code - 0x30;

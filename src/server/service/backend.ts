@@ -1,6 +1,6 @@
 /**
  * @module
- * What the answers to requests need of the node behind them. The ingress actor implements it; tests have a double.
+ * What request handlers need from the node. The ingress actor implements it; tests have a double.
  */
 
 import type { IngressRequest, ReadinessCheck, Ticket } from "../../actors/ingress/request.ts";
@@ -12,7 +12,9 @@ import type { StateView } from "../../kv/state-view.ts";
 import type { CacheMember } from "../cache/group.ts";
 
 export interface Backend {
-  /** The node at the other end of this connection, if its certificate has shown that it is one of the cluster. */
+  /**
+   * The id of the node at the other end of this connection, if its certificate proves that it belongs to the cluster.
+   */
   nodeAt(connection: object): string | undefined;
   /** The removed nodes whose certificates grant nothing; undefined when there are none. */
   revokedNodes(): readonly string[] | undefined;
@@ -21,27 +23,27 @@ export interface Backend {
   /** Tokens and cache groups of the cluster. */
   readonly settings: SettingsView;
   /**
-   * When the leader's newest word that is applied here was sent, in milliseconds of the clock that `nowMs` reads.
-   * 0: it was never heard. Asked *before* the state is read, it is a bound for what the read reflects.
+   * When the leader sent the newest message that is applied here, in milliseconds on the clock of `nowMs`; 0 if no
+   * leader was ever heard. Call it *before* reading the state: it then bounds the staleness of the read.
    */
   freshAtMs(): number;
-  /** Milliseconds since something was last applied here: so long the state's cluster time has stood still. */
+  /** Milliseconds since the last entry was applied here. The state's cluster time has not advanced since then. */
   sinceAppliedMs(): number;
   /** `performance.timeOrigin + performance.now()`: one clock for all threads of the process. */
   nowMs(): number;
-  /** Answered once through the ticket, unless `cancel` comes first. Never answers before it returns. */
+  /** Delivers one outcome through the ticket, unless `cancel` comes first. Never delivers it synchronously. */
   submit(ticket: Ticket, request: IngressRequest, deadlineMs: number): void;
-  /** The newest of this node's ports. */
+  /** The current TLS settings of one of this node's ports. */
   credentialsOf(port: TlsPort): PortTls;
-  /** As applied here; this node is among them unless it was removed. */
+  /** The members in the applied configuration. Includes this node unless it was removed. */
   members(): readonly CacheMember[];
-  /** The value of a key from a function of the program; null when there is none. */
+  /** Loads a value through a function of the embedding program; null if the key does not exist. */
   loadFromProgram(group: string, key: string, timeoutMs: number): Promise<Uint8Array | null>;
-  /** The client is gone. */
+  /** Cancels a request whose client has disconnected. */
   cancel(ticket: Ticket): void;
   /** Whether this node has read its term and revision. `status` and `metrics` are wrong until then. */
   isStarted(): boolean;
-  /** Whether this node has founded a cluster that it may still give up for an older one (`founding.ts`). */
+  /** Whether this node has bootstrapped a cluster that it may still abandon for an older one (`bootstrap-gate.ts`). */
   isFounding(): boolean;
   /** The actors whose hang makes `GET /livez` fail. */
   hungActors(): readonly WatchedActor[];
@@ -49,10 +51,10 @@ export interface Backend {
   status(): object;
   readiness(): readonly ReadinessCheck[];
   metrics(): Promise<{ readonly contentType: string; readonly text: string }>;
-  /** Something for the operator's eyes. */
+  /** Logs a warning for the operator. */
   warn(message: string, fields: LogFields): void;
-  /** Who changed what of members, tokens and the like, and what came of it. */
+  /** Writes to the audit log: who changed members, tokens and the like, and the outcome. */
   audit(message: string, fields: LogFields): void;
-  /** The node cannot go on: a record that does not verify, a broken invariant. */
+  /** Stops the node after a fatal error, such as a corrupt record or a broken invariant. */
   fail(cause: unknown): void;
 }

@@ -22,7 +22,7 @@ import { errorOfResult } from "./errors.ts";
 import { openView } from "./reads.ts";
 import type { ServiceRequest } from "./request.ts";
 
-/** Less than the time after which another node passes over this one. */
+/** Shorter than the time after which another node skips this one. */
 const settingsWaitMsMax = silenceMs / 2;
 
 export interface CacheTarget {
@@ -54,7 +54,7 @@ interface CacheHit {
 export class CacheService {
   readonly #dispatcher: Dispatcher;
   readonly #groups: CacheGroups;
-  /** Of origins. */
+  /** The HTTP client for origins. */
   readonly #caller: HttpCaller;
   readonly #peers: Peers;
   #hits: CacheHit[] = [];
@@ -64,7 +64,7 @@ export class CacheService {
     this.#dispatcher = dispatcher;
     const members = (): ReturnType<typeof backend.members> => backend.members();
     const credentialsOf = (port: TlsPort): PortTls => backend.credentialsOf(port);
-    // Half for each, with TLS or without.
+    // Half for origins and half for peers, with TLS or without.
     const connectionsMax = Math.max(1, Math.floor(options.cacheConnectionsMax / 2));
     this.#caller = new HttpCaller(connectionsMax);
     const warn = (message: string): void => backend.warn(message, {});
@@ -110,7 +110,7 @@ export class CacheService {
     const { group, prefix } = this.#open(call, target);
     if (target.isPeer && target.isWholeGroup) group.forgetAll();
     else group.forget(target.key);
-    // What a node reads of its own copy of the store is never old anywhere.
+    // A group over the store is never stale on any node, so the others need no invalidation.
     if (target.isPeer || prefix !== null) return onDone();
     const authorization = call.forwardedAuthorization;
     this.#forgetElsewhere(group, { group: target.group, key: target.key, authorization }).then(
@@ -211,8 +211,8 @@ export class CacheService {
   }
 
   /**
-   * Gives the members that may still have the key. A node that has forgotten it may have asked another that had not yet:
-   * so all are told again once each has been told.
+   * Returns the members that may still have the key. A node that has invalidated it may reload it from one that has not
+   * yet, so the invalidation is sent in two rounds.
    */
   async #forgetElsewhere(group: Group, ask: PeerAsk): Promise<readonly string[]> {
     const first = await this.#peers.forget(ask);
@@ -220,7 +220,7 @@ export class CacheService {
     return [...new Set([...first, ...(await this.#peers.forget(ask))])];
   }
 
-  /** Throws FORBIDDEN for what the request's token may not read, and then NO_SUCH_GROUP. */
+  /** Throws FORBIDDEN if the request's token may not read the key, and then NO_SUCH_GROUP. */
   #open(call: Call, { group, key }: CacheTarget): Entry {
     const entry = this.#groups.get(group);
     if (!call.isUnrestricted) {

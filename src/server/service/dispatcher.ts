@@ -70,7 +70,7 @@ export class Dispatcher {
     this.options = options;
   }
 
-  /** Requests that wait for the node behind. */
+  /** The number of requests that wait for the backend. */
   get waiting(): number {
     return this.#waiting;
   }
@@ -83,7 +83,7 @@ export class Dispatcher {
     this.#stopping = true;
   }
 
-  /** Throws SHUTTING_DOWN once the node takes nothing new. */
+  /** Throws SHUTTING_DOWN once the node accepts no new requests. */
   assertOpen(): void {
     if (this.#stopping) throw new BalsaError("SHUTTING_DOWN", "this node is shutting down");
   }

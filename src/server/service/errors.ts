@@ -8,9 +8,9 @@ import type { ErrorCode } from "../../base/errors/codes.ts";
 import { machineLimits } from "../../kv/limits.ts";
 import type { Result } from "../../kv/result.ts";
 
-/** A refusal that the state is the reason for: it says, as every answer about data, which revision it is about. */
+/** An error caused by the state. Like every response about data, it reports the revision that it refers to. */
 export class StateRefusal extends BalsaError {
-  /** Of the store, as it was seen. */
+  /** The store's revision when the error was detected. */
   readonly revision: number;
 
   constructor(code: ErrorCode, detail: string, revision: number) {
@@ -36,7 +36,7 @@ export function errorOfResult(result: Result, isInSession: boolean): ResultError
     case "wrongRevision":
       return ["BAD_REQUEST", wrongRevisionDetail(result)];
     case "keyChangedTwice":
-      return ["BAD_REQUEST", "one way through the transaction changes a key twice"];
+      return ["BAD_REQUEST", "one path through the transaction changes a key twice"];
     case "tooLarge":
       return ["BAD_REQUEST", tooLargeDetail(result)];
     case "idempotencyMismatch":
@@ -47,7 +47,7 @@ export function errorOfResult(result: Result, isInSession: boolean): ResultError
       return ["SESSION_EXPIRED", sessionForgottenDetail];
     case "settingRefused":
       if (result.reason === "full") return ["BAD_REQUEST", settingsFullDetail];
-      return ["INTERNAL", `a setting that is ${result.reason} is not answered as one`];
+      return ["INTERNAL", `unexpected result: the metadata item is ${result.reason}`];
     case "tokenRevoked":
       return ["UNAUTHENTICATED", "the token has been revoked"];
     case "forbidden":
@@ -62,7 +62,7 @@ export function errorOfResult(result: Result, isInSession: boolean): ResultError
     case "leaseEnded":
     case "sessionOpened":
     case "settingChanged":
-      return ["INTERNAL", `a ${result.kind} is not what was asked for`];
+      return ["INTERNAL", `unexpected result: ${result.kind}`];
   }
 }
 
@@ -89,16 +89,16 @@ function mismatchDetail(isInSession: boolean): string {
 }
 
 function conditionDetail(modRevision: number): string {
-  return modRevision === 0 ? "the key does not exist" : `the key stands at revision ${modRevision}`;
+  return modRevision === 0 ? "the key does not exist" : `the key is at revision ${modRevision}`;
 }
 
 function wrongRevisionDetail({ revision }: Extract<Result, { kind: "wrongRevision" }>): string {
-  return `a store can be compacted from revision 1 to where it stands, which is ${revision}`;
+  return `a store can be compacted from revision 1 to its current revision, ${revision}`;
 }
 
 function tooLargeDetail({ what }: Extract<Result, { kind: "tooLarge" }>): string {
   const { deletedKeysMax, deletedBytesMax, resultBytesMax, resultKeysMax } = machineLimits;
   return what === "deletion"
     ? `it would delete more than ${deletedKeysMax} keys or ${deletedBytesMax} bytes in one command: delete smaller ranges`
-    : `its answer would be larger than ${resultBytesMax} bytes or ${resultKeysMax} keys: ask for fewer keys, or without their values`;
+    : `its response would be larger than ${resultBytesMax} bytes or ${resultKeysMax} keys: ask for fewer keys, or without their values`;
 }

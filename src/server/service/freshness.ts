@@ -1,6 +1,6 @@
 /**
  * @module
- * How old an answer is that this node gives alone.
+ * The age of this node's state, for stale reads.
  */
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
@@ -8,8 +8,8 @@ import type { Backend } from "./backend.ts";
 import { StateRefusal } from "./errors.ts";
 
 /**
- * Milliseconds; below 0 when this node has not heard a leader. To be asked before the state is read, so that it is
- * never overstated how fresh that is. Throws TOO_STALE above `maxAgeMs`.
+ * The state's age in milliseconds; negative if this node has not heard from a leader. Call it before reading the state,
+ * so that freshness is never overstated. Throws TOO_STALE above `maxAgeMs`.
  */
 export function ageOf(backend: Backend, maxAgeMs: number): number {
   const ageMs = presentAgeOf(backend);
@@ -31,7 +31,7 @@ function exceeds(ageMs: number, maxAgeMs: number): boolean {
   return maxAgeMs !== Number.POSITIVE_INFINITY && (ageMs < 0 || ageMs > maxAgeMs);
 }
 
-/** With the revision that this node has, unless its state is not open. */
+/** A TOO_STALE error that includes this node's revision, if its state is open. */
 export function tooStale(backend: Pick<Backend, "view">, detail: string): BalsaError {
   const view = backend.view();
   return view === undefined

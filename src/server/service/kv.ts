@@ -26,9 +26,9 @@ import {
 } from "./reads.ts";
 import type { ServiceRequest } from "./request.ts";
 
-/** Streams at once: each keeps a moment of the state, and with it disk space, for as long as it takes. */
+/** Maximum concurrent streams. Each holds a read view, which pins disk space, until it ends. */
 const streamsMax = 16;
-/** Read and put into words at once: what else came meanwhile waits for that, half a millisecond on a machine that has nothing else to do. */
+/** How much is read and serialized without yielding. It blocks the thread for half a millisecond on an idle machine. */
 const pageStep = { rowsMax: 128, bytesMax: 128 * 1024 };
 const streamStep = { rowsMax: 128, bytesMax: 64 * 1024 };
 
@@ -56,7 +56,7 @@ export interface RangeOptions extends Omit<RangeQuery, "revision"> {
 
 /** Valid until the callback that received it settles. */
 export interface RangeReader extends ReadHeader {
-  /** Reads until the page is full; gives its last item when more follow. */
+  /** Reads until the page is full. Returns its last item if more follow. */
   fill(page: PageSink<KeyItem>): Promise<KeyItem | undefined>;
   /** Yields at most `itemsMax` items in small batches, which may be empty. */
   batches(itemsMax: number): AsyncIterable<readonly KeyItem[]>;
@@ -69,7 +69,7 @@ export class KvService {
   readonly #dispatcher: Dispatcher;
   readonly #reads: MomentReads;
   readonly #streams = new Semaphore(streamsMax, 0);
-  /** Stale reads of this turn of the event loop. */
+  /** The stale reads of this event-loop iteration. */
   #stale: PendingGet[] = [];
 
   constructor(dispatcher: Dispatcher, reads: MomentReads) {
@@ -130,8 +130,8 @@ export class KvService {
   };
 
   /**
-   * The answers of a turn leave together. To wake a client costs this thread a sixth of the whole request, and a client
-   * that is answered one by one sleeps again before the next answer.
+   * Sends the responses of one event-loop iteration together. Waking a client is a sixth of a request's cost on this
+   * thread, and a client that gets its responses one by one goes back to sleep between them.
    */
   #readAtTurnsEnd(pending: PendingGet): void {
     if (this.#stale.push(pending) === 1) setImmediate(() => this.#readStale());
@@ -158,7 +158,7 @@ export class KvService {
     pending.onGet(call.request, options, view.read(options.key), ageMs);
   }
 
-  /** As of a revision: what the key was then has to be looked for. */
+  /** Reads the key at a past revision, which needs a search of its history. */
   #getAt(pending: PendingGet): void {
     const { call, options } = pending;
     const { request } = call;

@@ -13,7 +13,7 @@ import type { ServiceRequest } from "./request.ts";
 
 const keysAtOnce = 1000;
 const leasesAtOnce = 256;
-/** Of each lease, its keys are judged when they are known. */
+/** The initial permission check. Each lease's keys are authorized once they are read. */
 const noKeys: Asked = { kind: "readKeys", keys: [] };
 
 export interface LeaseInfo {

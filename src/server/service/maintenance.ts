@@ -12,7 +12,7 @@ import type { Access, Call } from "./auth/access.ts";
 import type { Dispatcher } from "./dispatcher.ts";
 import { giveWay, type Level, type MomentReads, type ReadHeader } from "./reads.ts";
 
-/** At once: each keeps a moment of the state, and with it disk space, for as long as it takes. */
+/** Maximum concurrent backups. Each holds a read view, which pins disk space, until it ends. */
 const backupsMax = 4;
 
 export interface BackupOptions {

@@ -36,8 +36,8 @@ export class MemberService {
   }
 
   /**
-   * What raft does with members is not judged when it is applied, as writes are. So this node knows first of every token that
-   * was revoked before the request.
+   * Unlike writes, membership changes are not authorized again when they are applied. So this node first catches up, to
+   * learn of every token that was revoked before the request.
    */
   #submit(call: Call, submission: IngressRequest, timeoutMs: number, onDone: OnMembers): void {
     call.authorize({ kind: "admin" });

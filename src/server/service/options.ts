@@ -22,11 +22,11 @@ type ConfiguredOptions = Pick<
 >;
 
 interface FixedOptions {
-  /** For joining and removing a member when the request does not say. */
+  /** The default timeout of a membership change. */
   readonly membershipTimeoutMs: number;
-  /** Bytes of events that one watch's client has not taken: with more it is ended at the next command. */
+  /** Maximum unsent bytes of one watch. Above it, the watch is ended before the next revision. */
   readonly watchBytesMax: number;
-  /** The same, of all watches together. */
+  /** Maximum unsent bytes of all watches together. */
   readonly watchesBytesMax: number;
 }
 

@@ -1,6 +1,7 @@
 /**
  * @module
- * Reads whose parts have to agree: how fresh the state must be, then one moment of it for all of them.
+ * Reads of several rows that must be consistent: waits until the state is fresh enough, then opens one read view for
+ * all of them.
  */
 
 import type { IngressRequest } from "../../actors/ingress/request.ts";
@@ -14,19 +15,19 @@ import { type Dispatcher, linearizableRead } from "./dispatcher.ts";
 import { compactedDetail, StateRefusal } from "./errors.ts";
 import { ageOf } from "./freshness.ts";
 
-/** Moments read at once: each keeps rows in memory on their way. */
+/** Maximum concurrent reads: each buffers rows in memory. */
 const readingMax = 8;
-/** The shortest that a timer takes. */
+/** The shortest delay that a timer supports. */
 const giveWayMs = 1;
-/** A state that is replaced under a reader is read anew; it is not replaced often. */
+/** A read restarts if a snapshot replaces the state, which is rare. */
 const attemptsMax = 3;
 
-/** How fresh a read has to be, and who answers it. */
+/** How fresh a read must be, and which node serves it. */
 export interface Level {
   readonly stale: boolean;
-  /** Whether the leader's lease will do. */
+  /** Whether the read may rely on the leader's lease. */
   readonly byLease: boolean;
-  /** Milliseconds; infinite when any age will do. */
+  /** Infinite if any age is acceptable. */
   readonly maxAgeMs: number;
   readonly redirect: boolean;
 }
@@ -44,14 +45,14 @@ export interface PageSink<Item> {
   add(item: Item): void;
 }
 
-/** Reads and answers. May throw a BalsaError instead; called again when the state is replaced under it. */
+/** Reads and responds, or throws a BalsaError. Called again if a snapshot replaces the state meanwhile. */
 type OnMoment = (moment: StateMoment, ageMs: number) => Promise<void>;
 
 interface ViewRead {
   readonly level: Level;
-  /** The revision that is to be read; undefined: as of now. */
+  /** The revision to read at; undefined for the current one. */
   readonly revision?: number | undefined;
-  /** What of the state it reads. Judged now, and again when it is read. */
+  /** What the read accesses. Authorized on submission, and again before reading. */
   readonly asked: Asked;
   /** For a stream: the semaphore that limits streams of its kind. Other reads share one semaphore. */
   readonly streams?: Semaphore | undefined;
@@ -66,12 +67,12 @@ export class MomentReads {
     this.#semaphore = new Semaphore(readingMax, dispatcher.options.connectionsMax);
   }
 
-  /** Reads once the state is as recent as asked. Throws BAD_REQUEST. */
+  /** Reads once the state is as fresh as requested. Throws BAD_REQUEST. */
   submit(call: Call, read: ViewRead, onMoment: OnMoment): void {
     const { level, revision = 0, asked } = read;
     call.authorize(asked);
     const timeoutMs = this.#dispatcher.timeoutMsOf(call);
-    // Alone, this node cannot know whether a revision that it has not reached lies in the future or is on its way.
+    // Without the leader, this node cannot tell a future revision from one that it has not applied yet.
     const minRevision = Math.max(call.request.minRevision(), level.stale ? revision : 0);
     this.#dispatcher.assertOpen();
     const start = (): void => this.#start(call, read, call.request.startedAtMs + timeoutMs, onMoment);
@@ -84,7 +85,7 @@ export class MomentReads {
     const semaphore = read.streams ?? this.#semaphore;
     const acquired = semaphore.acquire();
     if (acquired === undefined)
-      throw new BalsaError("OVERLOADED", "this node makes as many lists and streams as it takes");
+      throw new BalsaError("OVERLOADED", "this node has reached its limit of lists and streams");
     acquired
       .then(() => this.#read(call, read, deadlineMs, onMoment))
       .catch((error: unknown) => this.#dispatcher.fail(call.request, error))
@@ -119,7 +120,7 @@ export function barrierFor(backend: Backend, level: Level, minRevision: number):
   return { kind: "read", stale, minRevision, redirect };
 }
 
-/** Opens a moment for `onMoment` and closes it afterwards. Throws TOO_STALE. */
+/** Opens a read view for `onView`, and closes it afterwards. Throws TOO_STALE. */
 async function withMoment(backend: Backend, level: Level, onMoment: OnMoment): Promise<void> {
   const view = openView(backend.view());
   const ageMs = level.stale ? ageOf(backend, level.maxAgeMs) : -1;
@@ -131,7 +132,10 @@ async function withMoment(backend: Backend, level: Level, onMoment: OnMoment): P
   }
 }
 
-/** Throws COMPACTED, and BAD_REQUEST for a revision that is not there yet. Undefined: the present one. */
+/**
+ * The revision to read at: the given one, or the current one if undefined. Throws COMPACTED, and BAD_REQUEST for a
+ * future revision.
+ */
 export function readableRevision(moment: StateMoment, revision: number | undefined): number {
   if (revision === undefined) return moment.revision;
   switch (moment.availabilityOf(revision)) {
@@ -142,15 +146,15 @@ export function readableRevision(moment: StateMoment, revision: number | undefin
     case "future":
       throw new StateRefusal(
         "BAD_REQUEST",
-        `revision ${revision} lies in the future: the store stands at ${moment.revision}`,
+        `revision ${revision} lies in the future: the store is at ${moment.revision}`,
         moment.revision,
       );
   }
 }
 
 /**
- * Lets everything else that waits on this thread go first. While requests wait for the node behind, it waits for a
- * moment more: their way leads over a dozen threads, which want the processors that a listing would keep busy.
+ * Yields to other work on this thread. While requests wait for the backend, it also sleeps briefly: they pass through a
+ * dozen threads, which need the processors that a listing would keep busy.
  */
 export function giveWay({ waiting }: Pick<Dispatcher, "waiting">): Promise<void> {
   return new Promise((resolve) => {

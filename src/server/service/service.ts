@@ -88,7 +88,7 @@ export class Service {
     this.#dispatcher.fail(request, error);
   }
 
-  /** The state may have moved on: whoever watches it is to see. Costs nothing when it has not. */
+  /** Notifies the watches that the state may have changed. Costs nothing if it has not. */
   wake(): void {
     this.#access.closeRevokedStreams();
     this.watches.wake();

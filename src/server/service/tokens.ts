@@ -14,9 +14,9 @@ import { makeSecret } from "./auth/secret.ts";
 import type { Dispatcher, WriteOptions } from "./dispatcher.ts";
 import { errorOfResult } from "./errors.ts";
 
-/** So long a token that is over is still listed: somebody may wonder why it is refused. */
+/** How long an expired token is still listed, so that an operator can see why it is rejected. */
 const keptMs = 24 * 60 * 60 * 1000;
-/** With each new token. */
+/** Maximum expired tokens that are deleted with each new token. */
 const droppedMax = 16;
 const plainWrite: WriteOptions = { redirect: false, idempotency: undefined };
 
@@ -45,7 +45,7 @@ export class TokenService {
     });
   }
 
-  /** As they are known at this node: no older than its state. */
+  /** Lists this node's copy of the tokens, which is at least as fresh as its state. */
   list(call: Call): readonly TokenInfo[] {
     call.authorize({ kind: "admin" });
     call.requireCurrent();
@@ -64,7 +64,9 @@ export class TokenService {
     });
   }
 
-  /** Tokens that are over make room for new ones: a few at a time, and at once the one whose name is wanted. */
+  /**
+   * Deletes expired tokens to free capacity: a few old ones at a time, and at once the one whose name is being reused.
+   */
   #dropOld(call: Call, wanted: string): void {
     let dropped = 0;
     for (const [name, { value, index }] of this.#dispatcher.backend.settings.list("tokens")) {

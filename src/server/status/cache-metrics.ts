@@ -1,6 +1,6 @@
 /**
  * @module
- * What `/metrics` says of cache groups: the counters of `GET /cache`, a group a label.
+ * The cache metrics in `/metrics`: the counters of `GET /cache`, labelled by group.
  */
 
 import type { GroupCounts } from "../cache/group.ts";
@@ -8,14 +8,14 @@ import type { NamedCounts } from "../cache/groups.ts";
 import type { Family } from "./family.ts";
 
 const counters: readonly (readonly [name: string, count: keyof GroupCounts, help: string])[] = [
-  ["balsa_cache_hits_total", "hits", "Reads of clients that were answered from memory"],
-  ["balsa_cache_misses_total", "misses", "Reads of clients that were not"],
+  ["balsa_cache_hits_total", "hits", "Client reads served from memory"],
+  ["balsa_cache_misses_total", "misses", "Client reads not served from memory"],
   ["balsa_cache_loads_total", "loads", "Loads by the source of the group"],
-  ["balsa_cache_deduplicated_loads_total", "deduplicatedLoads", "Reads that waited for the load of another"],
-  ["balsa_cache_load_errors_total", "loadErrors", "Loads that the source failed"],
-  ["balsa_cache_peer_loads_total", "peerLoads", "Keys that their owner gave"],
-  ["balsa_cache_peer_errors_total", "peerErrors", "Keys whose owner did not answer, and that the source gave"],
-  ["balsa_cache_evictions_total", "evictions", "Values that went to make room"],
+  ["balsa_cache_deduplicated_loads_total", "deduplicatedLoads", "Reads that shared a load in flight"],
+  ["balsa_cache_load_errors_total", "loadErrors", "Loads from the source that failed"],
+  ["balsa_cache_peer_loads_total", "peerLoads", "Keys loaded from their owner"],
+  ["balsa_cache_peer_errors_total", "peerErrors", "Keys whose owner did not respond, loaded from the source"],
+  ["balsa_cache_evictions_total", "evictions", "Values evicted to free space"],
 ];
 
 const gauges: readonly (readonly [name: string, count: keyof GroupCounts, help: string])[] = [

@@ -1,6 +1,6 @@
 /**
  * @module
- * Which of this node's ports have TLS, and until when others accept its certificates.
+ * Reports which of this node's ports have TLS, and when their certificates expire.
  */
 
 import { endMsOfCredentials } from "../../base/tls/credentials.ts";
@@ -19,11 +19,11 @@ function describePort(tls: PortTls): object {
   return { mode: tls.mode, expiresAt: new Date(endMsOfCredentials(tls.credentials)).toISOString() };
 }
 
-/** `ports` gives those of the moment. */
+/** `ports` returns the current TLS settings. */
 export function certificateFamily(ports: () => Ports): Family {
   return {
     name: "balsa_certificate_expiry_time_seconds",
-    help: "When others stop to accept this node's certificate, in seconds since 1970",
+    help: "When this node's certificate expires, in seconds since 1970",
     type: "gauge",
     collect: () =>
       Object.entries(ports()).flatMap(([port, tls]) =>

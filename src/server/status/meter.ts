@@ -1,6 +1,6 @@
 /**
  * @module
- * Counts of what was asked and answered, cheap enough for every request: numbers in arrays, no labels.
+ * Request counters and latencies, cheap enough for every request: numbers in arrays, no labels.
  */
 
 export const requestKinds = [
@@ -27,7 +27,7 @@ export const durationBoundsMs: readonly number[] = [
 const statusClasses = 5;
 
 export class Meter {
-  /** Answers by method and class of status (1xx to 5xx), in rows of five. */
+  /** Response counts by method and status class (1xx to 5xx), in rows of five. */
   readonly answers: number[] = zeroes(countedMethods.length * statusClasses);
   readonly #durations = new Map<RequestKind, { counts: number[]; sumMs: number }>(
     requestKinds.map((kind) => [kind, { counts: zeroes(durationBoundsMs.length + 1), sumMs: 0 }]),

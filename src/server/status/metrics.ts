@@ -1,7 +1,7 @@
 /**
  * @module
- * `GET /metrics`: what the board and the HTTP server count, in Prometheus' text form. Nothing is gathered between
- * scrapes.
+ * `GET /metrics`: the shared counters and the HTTP server's counters, in Prometheus text format. Nothing is collected
+ * between scrapes.
  */
 
 import type { Metric, Registry } from "prom-client";
@@ -43,7 +43,7 @@ const gaugeCells: readonly (readonly [name: string, cell: BoardCell, help: strin
   ["balsa_last_log_index", "lastLogIndex", "The last index of this node's log"],
   ["balsa_snapshot_index", "snapshotIndex", "The last index that the newest snapshot includes"],
   ["balsa_revision", "revisionApplied", "The store revision applied here"],
-  ["balsa_compacted_revision", "compactedRevision", "The oldest revision that can still be asked for"],
+  ["balsa_compacted_revision", "compactedRevision", "The oldest revision that can still be read"],
   ["balsa_history_bytes", "historyBytes", "Bytes of superseded versions that this node holds"],
   ["balsa_leases", "leases", "Leases, those of a single key among them"],
   ["balsa_idempotency_keys", "sessions", "Idempotency keys that are remembered"],
@@ -52,8 +52,8 @@ const gaugeCells: readonly (readonly [name: string, cell: BoardCell, help: strin
   ["balsa_write_session_bytes", "writeSessionBytes", "Bytes that these sessions and the outcomes in them take"],
   ["balsa_log_bytes", "logBytes", "Bytes that the log takes, roughly"],
   ["balsa_disk_available_bytes", "diskAvailableBytes", "Bytes that the fullest disk of the data directory has left"],
-  ["balsa_disk_reserve_bytes", "diskReserveBytes", "Bytes to be kept free there: with less, new data is refused"],
-  ["balsa_storage_full", "storageFull", "1 while the cluster refuses new data for want of disk space"],
+  ["balsa_disk_reserve_bytes", "diskReserveBytes", "Bytes to be kept free there: with less, new data is rejected"],
+  ["balsa_storage_full", "storageFull", "1 while the cluster rejects new data for lack of disk space"],
   ["balsa_state_hash_mismatch", "stateMismatches", "Members whose state is not this leader's, 0 on others"],
   ["balsa_peer_queue_bytes", "peerQueueBytes", "Bytes that wait to be sent to peers"],
 ];
@@ -92,7 +92,7 @@ const edges: readonly (readonly [edge: string, sent: BoardCell, received: BoardC
   ["ingress>store", "ingress>store:sent", "ingress>store:received"],
 ];
 
-/** A registry that reads its sources when it is scraped. prom-client is loaded for the first. */
+/** A registry that reads its sources when it is scraped. Loads prom-client on first use. */
 export async function createMetrics(sources: MetricSources): Promise<Registry> {
   const { Registry } = await import("prom-client");
   const registry = new Registry();
@@ -106,7 +106,7 @@ export async function createMetrics(sources: MetricSources): Promise<Registry> {
     sources.certificates,
     ...processFamilies(),
   ]) {
-    // prom-client asks of a metric no more than a name and `get`; its types name only its own classes.
+    // prom-client needs only a name and `get` from a metric, but its types allow only its own classes.
     const metric = { name: family.name, get: () => ({ ...family, aggregator: "sum", values: family.collect() }) };
     registry.registerMetric(metric as unknown as Metric);
   }
@@ -173,10 +173,10 @@ function httpFamilies({ meter, pendingRequests, commandsInFlight, connections }:
       return histogramSamples("balsa_http_request_seconds", { kind }, boundsSeconds, counts, sumMs / 1000);
     });
   return [
-    { name: "balsa_http_requests_total", help: "Requests answered", type: "counter", collect: answers },
-    { name: "balsa_http_request_seconds", help: "From header to answer", type: "histogram", collect: durations },
+    { name: "balsa_http_requests_total", help: "Responses sent", type: "counter", collect: answers },
+    { name: "balsa_http_request_seconds", help: "From request headers to response", type: "histogram", collect: durations },
     gauge("balsa_http_connections", "Open client connections", connections),
-    gauge("balsa_pending_requests", "Requests that wait for an answer", pendingRequests),
+    gauge("balsa_pending_requests", "Requests that wait for a response", pendingRequests),
     gauge("balsa_commands_in_flight", "Commands proposed by this node and not known to be applied", commandsInFlight),
   ];
 }
@@ -187,9 +187,9 @@ function watchFamilies({ watches }: MetricSources): Family[] {
   };
   return [
     gauge("balsa_watchers", "Open watches", () => watches().watchers),
-    counter("balsa_watch_events_total", "Events given to watches", () => watches().events),
+    counter("balsa_watch_events_total", "Events sent to watches", () => watches().events),
     counter("balsa_watch_lagged_total", "Watches ended because they lagged", () => watches().lagged),
-    gauge("balsa_watch_backlog_bytes", "Events that watching clients have not taken", () => watches().backlogBytes),
+    gauge("balsa_watch_backlog_bytes", "Unsent bytes of watch events", () => watches().backlogBytes),
   ];
 }
 
@@ -225,7 +225,7 @@ function boardSamples(
   return histogramSamples(name, labels, boardBoundsSeconds, counts, sum / 1e6);
 }
 
-/** `counts` has one more item than `bounds`: what lies above them all. */
+/** `counts` has one more item than `bounds`: the overflow bucket. */
 function histogramSamples(
   name: string,
   labels: Readonly<Record<string, string>>,

@@ -1,6 +1,6 @@
 /**
  * @module
- * The repairs that this node is running, read from the board.
+ * The repairs that this node is running, read from the shared counters.
  */
 
 import { type Repair, repairKinds, repairMetric } from "../../actors/protocol/status.ts";

@@ -1,6 +1,6 @@
 /**
  * @module
- * What this node says of itself: `GET /status` and the checks behind `GET /readyz`.
+ * Builds the body of `GET /status` and the checks of `GET /readyz`.
  */
 
 import { listMembers } from "../../actors/ingress/members/list.ts";
@@ -55,7 +55,7 @@ export function describeStatus(
     alarms: [...node.alarms.map(describeAlarm), ...spaceAlarms(node.space), ...voterAlarms(node.health)],
     repairs: runningRepairs(board),
     uptimeMs: Math.round(uptimeMs),
-    /** Left out where this node makes none by itself. */
+    /** Omitted if this node has no backup schedule. */
     backupAgeMs: backupAgeMs(board),
     version: config.version,
     level: levelOf(configuration),
@@ -86,7 +86,7 @@ export function hangDetail(hung: readonly WatchedActor[]): string {
   return `these actors are hung: ${hung.join(", ")}. Check this node's disk, and restart the node`;
 }
 
-/** `nowMs` is of the clock that raft stamps `freshAtMs` with. */
+/** `nowMs` is on the same clock as raft's `freshAtMs`. */
 export function checkReadiness(
   { identity, stateAgeMsMax }: Pick<IngressConfig, "identity" | "stateAgeMsMax">,
   board: Board,
@@ -124,16 +124,16 @@ export function checkReadiness(
 function withoutLeader({ awaited = "" }: LeadershipChanged): string {
   return awaited === ""
     ? "no leader is known"
-    : `this node's disk lacks what it once held: it votes and follows again once ${awaited} has answered, too`;
+    : `this node's disk lacks what it once held: it votes and follows again once ${awaited} has responded, too`;
 }
 
 /**
- * A node that was removed still hears a leader for a while, and would serve an old state. One that is to vote and does
- * not yet counts for nothing: whoever waits for three nodes waits for three voters.
+ * A removed node still hears from a leader for a while, and would serve a stale state. A learner that awaits promotion
+ * is not ready either: a caller that waits for three nodes expects three voters.
  */
 function checkMember(nodeId: string, { members, voters }: Configuration): ReadinessCheck {
   const name = "member";
-  // A node that joins is confirmed to be fresh before it has applied whose member it is.
+  // A joining node is confirmed as fresh before it has applied its first configuration.
   if (Object.keys(members).length === 0) return { name, ok: false, detail: "the members are not known yet" };
   const own = Object.hasOwn(members, nodeId) ? members[nodeId] : undefined;
   if (own === undefined) return { name, ok: false, detail: `${nodeId} is not among the members` };

@@ -1,6 +1,6 @@
 /**
  * @module
- * Reads a backup file from its first byte to its last, a block at a time, and believes nothing that does not verify.
+ * Reads a backup file from start to end, one block at a time, and verifies everything that it reads.
  */
 
 import { decodeUntrusted } from "../../base/cbor/codec.ts";
@@ -46,7 +46,9 @@ export class BackupFile {
     this.bytes = source.size;
   }
 
-  /** Throws `BackupFormatError` for what does not begin as a backup, and the system's error for what cannot be read. */
+  /**
+   * Throws `BackupFormatError` if the input does not start like a backup, and the system's error if it cannot be read.
+   */
   static async open(input: BackupInput): Promise<BackupFile> {
     const source = await Source.open(input);
     try {
@@ -62,7 +64,10 @@ export class BackupFile {
     return this.#source.offset;
   }
 
-  /** All blocks, once. Ends with the totals only if the whole file verifies; throws `BackupFormatError` otherwise. */
+  /**
+   * Yields all blocks; call it once. Returns the totals if the whole file verifies, and throws `BackupFormatError`
+   * otherwise.
+   */
   async *blocks(): AsyncGenerator<BackupBlock, BackupTotals, void> {
     const source = this.#source;
     let [keys, leases] = [0, 0];
@@ -73,22 +78,22 @@ export class BackupFile {
       const refuse = (what: string): BackupFormatError => source.refusal(`is damaged: the block at byte ${at} ${what}`);
       const list = listIn(payload, refuse);
       if (kind === blockKinds.keys) {
-        const read = list.map((item) => keyOf(item) ?? fail(refuse("holds what is no key")));
+        const read = list.map((item) => keyOf(item) ?? fail(refuse("holds an invalid key")));
         keys += read.length;
         yield { kind: "keys", keys: read };
       } else if (kind === blockKinds.leases) {
-        const read = list.map((item) => leaseOf(item) ?? fail(refuse("holds what is no lease")));
+        const read = list.map((item) => leaseOf(item) ?? fail(refuse("holds an invalid lease")));
         leases += read.length;
         yield { kind: "leases", leases: read };
       } else if (kind === blockKinds.settings) {
-        yield { kind: "settings", settings: list.map((item) => settingOf(item) ?? fail(refuse("holds no setting"))) };
+        yield { kind: "settings", settings: list.map((item) => settingOf(item) ?? fail(refuse("holds an invalid metadata item"))) };
       } else {
         const [keysMeant, leasesMeant, digestMeant] = list;
         if (keysMeant !== keys || leasesMeant !== leases)
           throw refuse(
             `counts ${String(keysMeant)} keys and ${String(leasesMeant)} leases, and ${keys} and ${leases} are there`,
           );
-        if (!isBytes(digestMeant) || !digest.equals(digestMeant)) throw refuse("has another checksum of the whole");
+        if (!isBytes(digestMeant) || !digest.equals(digestMeant)) throw refuse("has a checksum that does not match the file");
         if ((await source.peek(1)).byteLength > 0)
           throw source.refusal(`is damaged: bytes follow its end at byte ${source.offset}`);
         return { keys, leases };
@@ -101,14 +106,14 @@ export class BackupFile {
   }
 }
 
-/** A backup that verifies from its first byte to its last. */
+/** The summary of a backup that was verified from start to end. */
 export interface WholeBackup extends BackupHeader, BackupTotals {
   readonly bytes: number;
 }
 
 /**
- * Reads all of it, and hands on each block; `file` says how far it has come. Only once it resolves is the whole known to be
- * sound. Throws as `BackupFile.open` and `blocks`.
+ * Reads the whole backup, and passes each block to `onBlock`; `file` shows the progress. The backup is known to be
+ * valid only once this resolves. Throws like `BackupFile.open` and `blocks`.
  */
 export async function readBackup(
   input: BackupInput,
@@ -127,7 +132,7 @@ export async function readBackup(
   }
 }
 
-/** Verifies the backup while it passes each chunk to `write`. If it throws, what was written is no backup. */
+/** Verifies the backup while it passes each chunk to `write`. If it throws, the copy is not a valid backup. */
 export async function copyBackup(
   from: BackupStream,
   write: (chunk: Uint8Array) => Promise<void>,
@@ -161,7 +166,7 @@ async function readHeader(source: Source): Promise<BackupHeader> {
   return header;
 }
 
-/** Without its end. */
+/** Consumes a line, and returns it without the newline. */
 async function takeLine(source: Source): Promise<string> {
   const found = await source.peek(lineBytesMax);
   const end = found.indexOf("\n");

@@ -1,6 +1,6 @@
 /**
  * @module
- * Makes the bytes of a backup, a piece at a time. What becomes of them is the caller's business.
+ * Encodes a backup, one block at a time. The caller writes or sends the bytes.
  */
 
 import { createHash } from "node:crypto";
@@ -18,7 +18,7 @@ import {
   formatVersions,
 } from "./format.ts";
 
-/** Called in the order of the file: `head` once, `keys`, `leases` and `settings` for each block, `end` once. */
+/** Call its methods in file order: `head` once; `keys`, `leases` and `metadata` for each block; `end` once. */
 export class BackupEncoder {
   readonly #whole = createHash("sha256");
   #keys = 0;

@@ -1,33 +1,34 @@
 /**
  * @module
- * The bytes of a backup file: all keys and leases of a store, as they were at one revision.
+ * The format of a backup file: all keys and leases of a store at one revision.
  *
  * | part | |
  * |---|---|
- * | first line | `balsa backup 1`; the number is the version of the format: 2 with settings, else 1 |
+ * | first line | `balsa backup 1`; the number is the format version: 2 with cluster metadata, otherwise 1 |
  * | second line | a JSON object, the fields of `BackupHeader` |
  * | blocks | kind (1 byte), length of the payload (4), crc-32 of kind and payload (4), payload in CBOR |
  *
  * | kind of block | payload |
  * |---|---|
  * | `k` | a list of keys, ascending: `[key, value, createRevision, modRevision, version, lease]`; lease 0: none |
- * | `l` | a list of leases, ascending, after all keys: `[lease, time to live in ms, whether it was granted with a put]` |
- * | `s` | settings, after all leases: `[kind, name, document]`; kind 1: tokens, 2: cache groups |
+ * | `l` | a list of leases, ascending, after all keys: `[lease, time to live in ms, whether it was granted with a put]`
+ * |
+ * | `s` | cluster metadata, after all leases: `[kind, name, document]`; kind 1: tokens, 2: cache groups |
  * | `e` | the end: `[keys, leases, sha-256 of all bytes before this block]` |
  *
- * It shares nothing with the formats of data directories, so that backups outlive those.
+ * It is independent of the data directory's formats, so that backups stay readable when those change.
  */
 
 import { crc32 } from "node:zlib";
 import type { KeyRecord } from "../../kv/rows/record.ts";
 
 export interface BackupHeader {
-  /** Of the cluster that it was taken from. */
+  /** The cluster that the backup was taken from. */
   readonly clusterId: string;
   readonly revision: number;
-  /** When it was begun, by the clock of the node that made it: ISO 8601. */
+  /** When the backup was started, by the clock of the node that took it, in ISO 8601. */
   readonly time: string;
-  /** The last entry of that cluster's log that is in it. */
+  /** The last log entry that the backup includes. */
   readonly appliedIndex: number;
 }
 
@@ -47,14 +48,14 @@ export interface BackupTotals {
   readonly leases: number;
 }
 
-/** Only what has settings is of the second: earlier builds read the others. */
+/** Only a backup with cluster metadata has version 2, so earlier builds can read all others. */
 export const formatVersions = { plain: 1, withSettings: 2 } as const;
 export const firstWords = "balsa backup ";
 export const blockKinds = { keys: 0x6b, leases: 0x6c, settings: 0x73, end: 0x65 } as const;
 export const blockHeadBytes = 9;
 /** Bounds what a damaged length makes a reader allocate. A block ends with the first key above 64 KiB; a value has 8 MiB at most. */
 export const payloadBytesMax: number = 64 * 1024 * 1024;
-/** Of either of the two lines, with its end. */
+/** The limit for each of the two header lines, including its newline. */
 export const lineBytesMax = 4096;
 
 export function checksumOf(kind: number, payload: Uint8Array): number {

@@ -1,6 +1,6 @@
 /**
  * @module
- * A moment of a state as the bytes of a backup.
+ * Encodes a read view of the state as a backup.
  */
 
 import type { KeyItem } from "../../kv/rows/record.ts";
@@ -8,20 +8,20 @@ import type { StateMoment } from "../../kv/state-view.ts";
 import { BackupEncoder } from "./encoder.ts";
 import type { BackupKey } from "./format.ts";
 
-/** Read, encoded and hashed at once: what else the thread has to do waits for that. */
+/** How much is read, encoded and hashed in one step. The thread's other work waits for each step. */
 const step = { rowsMax: 256, bytesMax: 64 * 1024 };
 const leasesAtOnce = 512;
 const settingsAtOnce = 64;
 const everything = { from: new Uint8Array(0), to: null };
 
 export interface BackupSource {
-  /** Of the cluster that the state belongs to. */
+  /** The cluster that the state belongs to. */
   readonly clusterId: string;
-  /** Tokens are left out without it: who restores a backup is often somebody else. */
+  /** Whether to include tokens. They are optional, because a backup is often restored by someone else. */
   readonly withTokens: boolean;
 }
 
-/** The whole file, a piece at a time. */
+/** Yields the whole file in chunks. */
 export async function* backupPieces(
   moment: StateMoment,
   { clusterId, withTokens }: BackupSource,
@@ -52,7 +52,7 @@ export async function* backupPieces(
   yield encoder.end();
 }
 
-/** All do, where values were asked for. */
+/** Narrows the type: every item has a value, since the query requests values. */
 function hasValue(item: KeyItem): item is BackupKey {
   return item.value !== null;
 }

@@ -20,7 +20,10 @@ export interface BackupStream {
 /** A path, or a stream. */
 export type BackupInput = string | BackupStream;
 
-/** Thrown for a file that is no whole, undamaged backup of a format that this version knows: what is wrong, and where. */
+/**
+ * Thrown for a file that is not a complete, undamaged backup in a supported format. The message says what is wrong, and
+ * where.
+ */
 export class BackupFormatError extends Error {
   constructor(input: BackupInput, what: string) {
     super(`${nameOfBackup(input)} ${what}`);
@@ -38,7 +41,7 @@ export class Source {
   readonly #name: string;
   readonly #chunks: AsyncIterator<Uint8Array>;
   readonly #whole: Hash = createHash("sha256");
-  /** Read, and not yet taken. */
+  /** Bytes that were read but not yet consumed. */
   #ahead: Buffer = Buffer.alloc(0);
 
   private constructor({ name, size, read }: BackupStream) {
@@ -60,7 +63,7 @@ export class Source {
     return this.#whole.copy().digest();
   }
 
-  /** `begun` is the offset of the block or line that the bytes belong to. */
+  /** `start` is the offset of the block or line that the bytes belong to. */
   async take(bytes: number, begun: number = this.offset): Promise<Buffer> {
     const taken = await this.peek(bytes);
     if (taken.byteLength < bytes) throw this.cutOff(begun);
@@ -88,7 +91,7 @@ export class Source {
     const end = this.offset + this.#ahead.byteLength;
     const where = begun < end ? `, within what begins at byte ${begun}` : "";
     return this.refusal(
-      `is not whole: it ends at byte ${end}${where}. It was cut off, as by a full disk or a broken connection`,
+      `is incomplete: it ends at byte ${end}${where}. It was cut off, as by a full disk or a broken connection`,
     );
   }
 

@@ -1,16 +1,16 @@
 /**
  * @module
- * A node's directory: what lies where in it, whose it is, and what is said when it cannot be used.
+ * A node's data directory: its layout, its identity, and the errors for a directory that cannot be used.
  *
- *     identity.json  who the node is
+ *     identity.json  node id, cluster id and incarnation
  *     log/           entries, term and vote
  *     watermark      how far the log was durable
- *     begun          empty: from here on a missing watermark is a loss
- *     state/         the state machine, a directory a generation
- *     witness.json   what it remembers of the other members' disks, and which start this is
- *     vote-hold      with lease reads: how long its processes keep a promise to a leader
+ *     begun          empty; once it exists, a missing watermark means data loss
+ *     state/         the state machine, one directory per generation
+ *     witness.json   peer records, and the number of this start
+ *     vote-hold      with lease reads: how long the node withholds its vote after contact with a leader
  *     snapshots/
- *     recovery/      while `balsa recover` runs: what the directory will begin anew with
+ *     recovery/      while `balsa recover` runs: the directory's new contents
  */
 
 import { randomBytes } from "node:crypto";
@@ -32,19 +32,19 @@ import { checksum } from "../log/record.ts";
 import { requireReadable } from "./readable.ts";
 
 const identityVersion = 2;
-/** The same, of a directory whose log is still LevelDB's. */
+/** The identity's format version in a directory whose log is still in LevelDB. */
 const identityVersionBeforeSegments = 1;
 const identityName = "identity.json";
 const withoutIdentity =
-  "The directory cannot be used without it: move it away, and start the node with --join URL of a member, which refills it";
+  "The directory cannot be used without it: move it away, and start the node with --join URL of a member, which resyncs it";
 
-/** How the node that owns a directory became part of its cluster. */
+/** How the directory's node became part of its cluster. */
 export type Beginning =
   | { readonly kind: "bootstrap" }
-  /** `url` is where it asks to be taken in, until it has been. */
+  /** `url` is where the node sends its join request, until it is a member. */
   | { readonly kind: "join"; readonly url: string; readonly learner: boolean };
 
-/** Whose a file is. */
+/** Identifies the node that a file belongs to. */
 export interface NodeIdentity {
   readonly nodeId: NodeId;
   readonly clusterId: string;
@@ -52,12 +52,12 @@ export interface NodeIdentity {
   readonly incarnation: string;
 }
 
-/** Whose a directory is. */
+/** Identifies the node that a directory belongs to. */
 export interface DirectoryIdentity extends NodeIdentity {
   readonly begin: Beginning;
 }
 
-/** Real paths, whether there is something yet or not. */
+/** The real paths of a data directory's parts, whether or not they exist yet. */
 export interface DataDirectory {
   readonly path: string;
   readonly logDirectory: string;
@@ -65,7 +65,7 @@ export interface DataDirectory {
   readonly stateDirectory: string;
   readonly snapshotDirectory: string;
   readonly voteHoldFile: string;
-  /** Null on a new directory: `writeIdentity` comes next, before anything else is put there. */
+  /** Null for a new directory: call `writeIdentity` before writing anything else there. */
   readonly identity: DirectoryIdentity | null;
 }
 
@@ -80,10 +80,10 @@ export async function makeDataDirectory(path: string): Promise<string> {
 }
 
 /**
- * Makes the directory when it is missing, and reads whose it is.
+ * Creates the directory if it is missing, and reads its identity.
  *
- * Throws `StartError` if it cannot be written to, holds another node's data, holds data but no identity, or has a format of
- * another version. Throws `StorageError` if its identity does not verify.
+ * Throws `StartError` if it is not writable, holds another node's data, holds data but no identity, or has an unknown
+ * format version. Throws `StorageError` if its identity does not verify.
  */
 export async function openDataDirectory(path: string, { nodeId }: { readonly nodeId: NodeId }): Promise<DataDirectory> {
   const root = await makeDataDirectory(path);
@@ -99,17 +99,23 @@ export async function openDataDirectory(path: string, { nodeId }: { readonly nod
   return await layOut(root, identity);
 }
 
-/** Whose the directory of this real path is; null when that is not decided yet. Throws `StorageError` if it does not verify. */
+/**
+ * Reads the identity of the directory at this real path; null if it has none yet. Throws `StorageError` if it does not
+ * verify.
+ */
 export async function readIdentity(root: string): Promise<DirectoryIdentity | null> {
   return (await readOwner(root))?.identity ?? null;
 }
 
-/** Where `balsa recover` prepares a new beginning. From the moment when an identity is there, no node starts on `root`. */
+/**
+ * The directory in which `balsa recover` prepares the new contents. While it holds an identity, no node starts on
+ * `root`.
+ */
 export function recoveryIn(root: string): string {
   return join(root, "recovery");
 }
 
-/** What lies where in the directory of this real path. */
+/** Resolves the paths of all parts of the directory at this real path. */
 export async function layOut(root: string, identity: DirectoryIdentity | null): Promise<DataDirectory> {
   return {
     path: root,
@@ -122,7 +128,7 @@ export async function layOut(root: string, identity: DirectoryIdentity | null): 
   };
 }
 
-/** Gives a new directory its owner, once: `StartError` when it has one already. Durable when it resolves. */
+/** Writes the identity of a new directory. Throws `StartError` if it already has one. Durable when it resolves. */
 export async function writeIdentity(directory: DataDirectory, identity: DirectoryIdentity): Promise<void> {
   const file = join(directory.path, identityName);
   const temporary = `${file}.${newIncarnation()}.tmp`;
@@ -139,31 +145,36 @@ export async function writeIdentity(directory: DataDirectory, identity: Director
   await syncDirectory(directory.path);
 }
 
-/** Makes another member of the directory's owner. Durable when it resolves. */
+/** Replaces the directory's identity with that of another member. Durable when it resolves. */
 export async function replaceIdentity(directory: DataDirectory, identity: DirectoryIdentity): Promise<void> {
-  const version = (await readOwner(directory.path))?.formatVersion; // Which says how its log is kept.
+  const version = (await readOwner(directory.path))?.formatVersion; // The version also gives the log's format.
   await writeFileDurably(join(directory.path, identityName), encodeIdentity(identity, version));
 }
 
-/** In place of one that is missing or damaged. `isLevel`: whether the log is still LevelDB's. Durable when it resolves. */
+/** Replaces a missing or damaged identity. `isLevel`: whether the log is still in LevelDB. Durable when it resolves. */
 export async function writeLostIdentity(root: string, identity: DirectoryIdentity, isLevel: boolean): Promise<void> {
   const version = isLevel ? identityVersionBeforeSegments : identityVersion;
   await writeFileDurably(join(root, identityName), encodeIdentity(identity, version));
 }
 
-/** Whether the log in the directory of this real path is still LevelDB's, of an earlier build. */
+/** Whether the directory at this real path still has the LevelDB log of an earlier build. */
 export async function hasLevelLog(root: string): Promise<boolean> {
   return (await readOwner(root))?.formatVersion === identityVersionBeforeSegments;
 }
 
-/** From now on it is in segments. One rename says so; earlier builds refuse the directory by it before they open anything. */
+/**
+ * Records, with one atomic rename, that the log is now in segments. Earlier builds then reject the directory before
+ * they open anything.
+ */
 export async function declareSegments(root: string): Promise<void> {
   const owner = await readOwner(root);
-  assert(owner !== null, "a directory that holds a log has an owner");
+  assert(owner !== null, "a directory that holds a log has an identity");
   await writeFileDurably(join(root, identityName), encodeIdentity(owner.identity));
 }
 
-/** What to throw when LevelDB does not open: `StartError` when another process has it, else `StorageError`. */
+/**
+ * The error for a LevelDB that does not open: `StartError` if another process has it open, otherwise `StorageError`.
+ */
 export function explainOpenFailure(directory: string, error: unknown): StartError | StorageError {
   const cause = isError(error) && error.cause !== undefined ? error.cause : error;
   if (errorCode(cause) === "LEVEL_LOCKED") return new StartError(anotherProcessUses(directory), { cause });
@@ -197,7 +208,7 @@ async function realPathIn(root: string, name: string): Promise<string> {
   }
 }
 
-/** Null when there is none yet. */
+/** Reads `identity.json`; null if it does not exist. */
 async function readOwner(root: string): Promise<Owner | null> {
   const file = join(root, identityName);
   let text: string;
@@ -211,7 +222,7 @@ async function readOwner(root: string): Promise<Owner | null> {
   return parseIdentity(file, text);
 }
 
-/** Data without an owner: to take the directory for a new one would hide a loss. */
+/** Rejects a directory that has data but no identity: treating it as new would hide a loss. */
 async function refuseOrphans(root: string): Promise<void> {
   const orphan = await orphanIn(root);
   if (orphan !== undefined) {
@@ -219,7 +230,7 @@ async function refuseOrphans(root: string): Promise<void> {
   }
 }
 
-/** A part of a node's data that is there; undefined when there is none. */
+/** The name of any part of a node's data that exists in `root`; undefined if there is none. */
 export async function orphanIn(root: string): Promise<string | undefined> {
   const present = await readdir(root);
   return ["log", "watermark", "begun", "state", "snapshots"].find((name) => present.includes(name));
@@ -255,7 +266,7 @@ function parseIdentity(file: string, text: string): Owner {
   return { formatVersion, identity: { nodeId, clusterId, incarnation, begin } };
 }
 
-/** `learner` is absent where a plain JavaScript program left it out: a voter. */
+/** A missing `learner` means a voter: a plain JavaScript program may have left it out. */
 function isBeginning(value: unknown): value is Beginning {
   if (typeof value !== "object" || value === null || !("kind" in value)) return false;
   if (value.kind === "bootstrap") return true;

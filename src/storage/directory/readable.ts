@@ -1,6 +1,6 @@
 /**
  * @module
- * Whether a node did not start because its files belong to another user, as after a restore: they are not damaged.
+ * Detects files that belong to another user, as after a restore, so that they are not mistaken for damaged ones.
  */
 
 import { accessSync, constants, readdirSync, statSync } from "node:fs";
@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { errorCode } from "../disk/files.ts";
 
-/** Of a node. Whatever else lies there, as `lost+found`, is none of its business. */
+/** The entries of a data directory that belong to the node. It ignores all others, such as `lost+found`. */
 export const nodeParts: readonly string[] = [
   "identity.json",
   "begun",
@@ -21,7 +21,7 @@ export const nodeParts: readonly string[] = [
   "snapshots",
 ];
 
-/** Throws a `StartError` that names the first part of a node's data below `root` which may not be read, and says what to do. */
+/** Throws a `StartError` that names the first unreadable part of the node's data below `root`, and how to fix it. */
 export function requireReadable(root: string): void {
   const path = firstOf(nodeParts, (name) => unreadableIn(join(root, name)));
   if (path === undefined) return;
@@ -30,7 +30,7 @@ export function requireReadable(root: string): void {
   );
 }
 
-/** The path itself, or one below it. */
+/** The first path, at or below `path`, that this user may not read. */
 function unreadableIn(path: string): string | undefined {
   try {
     accessSync(path, constants.R_OK);
@@ -38,7 +38,7 @@ function unreadableIn(path: string): string | undefined {
     const names = readdirSync(path).filter((name) => name !== "lost+found");
     return firstOf(names, (name) => unreadableIn(join(path, name)));
   } catch (error) {
-    // Whatever else is wrong with it is found by who needs it.
+    // Other errors are reported by the code that opens the file.
     return errorCode(error) === "EACCES" ? path : undefined;
   }
 }

@@ -1,7 +1,7 @@
 /**
  * @module
- * `witness.json`: what a node remembers of the other members' disks, and which start of its directory this is
- * (`src/raft/rollback/witness.ts`).
+ * `witness.json`: a node's records of its peers' durable positions, and the number of its current start. The Raft core
+ * uses both to detect a disk that was rolled back.
  */
 
 import { readFile } from "node:fs/promises";
@@ -11,14 +11,19 @@ import { errorCode, writeFileDurably } from "../disk/files.ts";
 import { checksum } from "../log/record.ts";
 
 const formatVersion = 1;
-/** So many starts of this directory are kept: with these, others see whether it still knows the one that they remember. */
+/**
+ * How many earlier starts are stored. Peers use them to check that this directory still knows the start that they
+ * recorded.
+ */
 const startsMax = 16;
 
-/** Where a log actor keeps the record. */
+/** Where the log actor stores the peer records. */
 export interface WitnessStorage {
-  /** Null when there is none, or it is damaged, or another directory's. The node then knows less, and that is all. */
+  /**
+   * Null if the records are missing, damaged, or from another directory. That is no error: the node only knows less.
+   */
   read(): Promise<WitnessRecord | null>;
-  /** Replaces what was kept; durable when it resolves. Never called while one is under way. */
+  /** Replaces the stored records. Durable when it resolves. One call at a time. */
   write(record: WitnessRecord): Promise<void>;
 }
 
@@ -50,12 +55,13 @@ export class WitnessFile implements WitnessStorage {
     const { checksum: found, ...contents } = objectOf(text);
     if (found !== checksumOf(contents) || contents["incarnation"] !== this.#incarnation) return null;
     if (contents["formatVersion"] !== formatVersion) return null;
-    // Whoever has the checksum right was this class. Builds before the first release kept neither of the two.
+    // The checksum matches, so this class wrote the file. Builds before the first release stored neither of these two
+    // fields.
     return { startsBefore: [], committedChange: null, ...contents } as unknown as WitnessRecord;
   }
 }
 
-/** With which the next process of a directory begins. */
+/** The records with which a new process starts: the stored ones, with the next start number. */
 export function nextStart(before: WitnessRecord | null, token: number): BootWitness {
   const start: Start = { number: (before?.start.number ?? 0) + 1, token };
   if (before === null) {

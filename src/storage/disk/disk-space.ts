@@ -9,23 +9,23 @@ import { isError } from "../../base/errors/caught.ts";
 import type { Room } from "../../raft/types.ts";
 
 export interface DiskSpace {
-  /** To a user without privileges. */
+  /** Bytes available to an unprivileged user. */
   readonly availableBytes: number;
   readonly totalBytes: number;
 }
 
-/** Of the file system that holds `path`; null when it does not say: some network file systems report nothing. */
+/** The space of the file system that holds `path`; null if unknown, as on some network file systems. */
 export async function diskSpaceOf(path: string): Promise<DiskSpace | null> {
   try {
     const { bavail, blocks, bsize } = await statfs(path);
     return blocks === 0 ? null : { availableBytes: bavail * bsize, totalBytes: blocks * bsize };
   } catch {
-    return null; // Whoever writes there hears why.
+    return null; // The next write there reports the error.
   }
 }
 
 const fullCodes = ["ENOSPC", "EDQUOT"];
-/** LevelDB gives the system's text and no code of its own for it. */
+/** LevelDB has no error code for a full disk, and only passes on the system's message. */
 const fullTexts = /\b(ENOSPC|EDQUOT)\b|No space left on device|[Qq]uota exceeded/;
 
 /** Did this fail because a disk or a quota is full? */
@@ -38,36 +38,42 @@ export function isDiskFull(error: unknown): boolean {
 const mebibyte = 1024 * 1024;
 
 /**
- * For segments of the log, and for LevelDB: it holds its last 16 MiB up to four times, in its log, in a new table and in
- * those that this one is merged into. On a small disk it is a part of the whole, so that it can be used at all.
+ * Working space for log segments and for LevelDB, which holds its last 16 MiB up to four times: in its log, in a new
+ * table, and in the tables that it is merged into. On a small disk it is limited to a share of the total, so that the
+ * disk stays usable.
  */
 const workBytesMax = 64 * mebibyte;
 const workShare = 1 / 2;
-/** Without so much, a follower's next writes could end it. */
+/** With less free space than this, a follower's next writes could fill the disk and stop the node. */
 const floorBytesMax = 32 * mebibyte;
 const floorShare = 1 / 8;
-/** One command deletes no more (`kv/limits.ts`). */
+/** The most that one command deletes (`kv/limits.ts`). */
 const deletionBytesMax = 64 * mebibyte;
-/** What is deleted goes to the history first: to LevelDB's log, to a table, and to the tables that this one is merged into. */
+/**
+ * Deleted data is first copied to the history: to LevelDB's log, to a table, and to the tables that it is merged into.
+ */
 const deletionCopies = 3;
-/** The state may have grown by half since its last snapshot: then the next one is due. */
+/** The next snapshot is due when the state has grown by half since the last one. */
 const snapshotGrowth = 1.5;
 
 export interface StateSize {
-  /** Of the present values, as they lie in files. */
+  /** The size of the current values on disk. */
   readonly stateBytes: number;
-  /** Of the newest snapshot; 0 when there is none. */
+  /** The size of the newest snapshot; 0 if there is none. */
   readonly snapshotBytes: number;
 }
 
 export interface Reserve {
-  /** Below it, new data is refused. */
+  /** With less free space, new data is rejected. */
   readonly reserveBytes: number;
-  /** Below it, a follower takes no more entries. */
+  /** With less free space, a follower accepts no more entries. */
   readonly floorBytes: number;
 }
 
-/** Covers the next snapshot, the largest deletion, and the work on the way there. `deferredBytes`: as `deferredBytesOf`. */
+/**
+ * The reserve covers the next snapshot, the largest deletion, and working space. `deferredBytes` comes from
+ * `deferredBytesOf`.
+ */
 export function reserveOf(totalBytes: number, { stateBytes, snapshotBytes }: StateSize, deferredBytes = 0): Reserve {
   const workBytes = Math.floor(Math.min(workBytesMax, totalBytes * workShare));
   const grownBytes = snapshotBytes === 0 ? stateBytes : Math.min(stateBytes, snapshotGrowth * snapshotBytes);
@@ -78,7 +84,10 @@ export function reserveOf(totalBytes: number, { stateBytes, snapshotBytes }: Sta
   };
 }
 
-/** More than the bound by a quarter of the floor is needed to leave `scarce` or `none` again, so that it does not flicker. */
+/**
+ * Classifies the free space, with hysteresis: to leave `scarce` or `none`, it must exceed the threshold by a quarter of
+ * `floorBytes`.
+ */
 export function roomIn({ availableBytes }: DiskSpace, { reserveBytes, floorBytes }: Reserve, before: Room): Room {
   const slack = floorBytes / 4;
   if (availableBytes < floorBytes + (before === "none" ? slack : 0)) return "none";

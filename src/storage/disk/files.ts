@@ -28,14 +28,17 @@ export async function readTextIfPresent(path: string): Promise<string | null> {
   }
 }
 
-/** Replaces the file by `bytes`: whoever reads it, also after a crash, finds all of the old or all of the new. Durable when it resolves. */
+/**
+ * Replaces the file atomically: a reader sees either the old or the new contents, even after a crash. Durable when it
+ * resolves.
+ */
 export async function writeFileDurably(path: string, bytes: Uint8Array): Promise<void> {
   const temporary = `${path}.tmp`;
   await writeSyncedFile(temporary, bytes);
   await renameDurably(temporary, path);
 }
 
-/** Writes and syncs the file, not yet its name: follow with `renameDurably` or `syncDirectory`. */
+/** Writes and syncs the file, but not its directory entry: follow with `renameDurably` or `syncDirectory`. */
 export async function writeSyncedFile(path: string, bytes: Uint8Array): Promise<void> {
   await orStorageError(`cannot write ${path}`, async () => {
     const file = await open(path, "w", privateFileMode);
@@ -48,14 +51,14 @@ export async function writeSyncedFile(path: string, bytes: Uint8Array): Promise<
   });
 }
 
-/** Renames within one file system; the new name, and that the old one is gone, are durable when it resolves. */
+/** Renames within one file system, and syncs both directories. Durable when it resolves. */
 export async function renameDurably(from: string, to: string): Promise<void> {
   await orStorageError(`cannot rename ${from} to ${to}`, () => retryWhileBusy(() => rename(from, to)));
   await syncDirectory(dirname(to));
   if (resolve(dirname(from)) !== resolve(dirname(to))) await syncDirectory(dirname(from));
 }
 
-/** Makes the directory and those above it that are missing, and their names durable. */
+/** Creates the directory and its missing parents. Durable when it resolves. */
 export async function makeDirectoryDurably(path: string): Promise<void> {
   const absolute = resolve(path);
   const first = await orStorageError(`cannot make the directory ${absolute}`, () => makeMissing(absolute));
@@ -64,8 +67,8 @@ export async function makeDirectoryDurably(path: string): Promise<void> {
 }
 
 /**
- * Gives the outermost directory that it made; undefined when all were there. Level by level: where none can be made (below
- * /proc), Node's own recursive form spins for ever.
+ * Returns the outermost directory that it created; undefined if all existed. Creates them one by one, because Node's
+ * recursive `mkdir` loops forever where none can be created (below /proc).
  */
 async function makeMissing(path: string): Promise<string | undefined> {
   try {
@@ -78,7 +81,7 @@ async function makeMissing(path: string): Promise<string | undefined> {
   return first ?? (isMade ? path : undefined);
 }
 
-/** False when it is there already, perhaps made by another process meanwhile. */
+/** Creates one directory. Returns false if it already exists: another process may have just created it. */
 async function makeLevel(path: string): Promise<boolean> {
   try {
     await mkdir(path, privateDirectoryMode);
@@ -90,15 +93,15 @@ async function makeLevel(path: string): Promise<boolean> {
   }
 }
 
-/** Removes the file or directory with all below it, when it is there; durable when it resolves. */
+/** Removes the file or directory recursively, if it exists. Durable when it resolves. */
 export async function removeDurably(path: string): Promise<void> {
   await orStorageError(`cannot remove ${path}`, () => retryWhileBusy(() => rm(path, { recursive: true, force: true })));
   await syncDirectory(dirname(path));
 }
 
 /**
- * Makes the names in a directory durable: after files in it were made, renamed or removed. Does nothing on Windows, where
- * the sync fails with EPERM.
+ * Makes a directory's entries durable, after files in it were created, renamed or removed. Does nothing on Windows,
+ * where the sync fails with EPERM.
  */
 export async function syncDirectory(path: string): Promise<void> {
   if (process.platform !== "win32") await syncPath(path);
@@ -112,7 +115,7 @@ export async function isAccessible(path: string): Promise<boolean> {
   );
 }
 
-/** The system's code of a failed call (`ENOSPC`, `EACCES`), the error's text when it has none. */
+/** The system's error code (`ENOSPC`, `EACCES`), or the error's text if it has none. */
 export function errorCode(error: unknown): string {
   if (isError(error) && "code" in error && typeof error.code === "string") return error.code;
   return String(error);

@@ -13,7 +13,7 @@
 import { Level } from "level";
 import { uninterrupted } from "../../base/async/termination-latch.ts";
 
-/** Where abstract-level has all iterators made, also those of keys. Its types leave it out. */
+/** The method through which abstract-level creates all iterators, including key iterators. Its types omit it. */
 interface IteratorSource {
   _iterator(options: unknown): unknown;
 }

@@ -1,21 +1,25 @@
 /**
  * @module
- * How long a snapshot may be put off, and what that asks of the disk (docs/architecture/snapshots.md, "When one is made").
+ * How long a snapshot may be deferred, and how much disk space that needs (docs/architecture/snapshots.md, "When one is
+ * made").
  */
 
 const mebibyte = 1024 * 1024;
 
-/** Bounds what a start verifies, and what a new member replays. */
+/** Bounds how much log a node verifies at startup, and how much a new member replays. */
 const allowanceBytesMax = 512 * mebibyte;
-/** A start verifies each record by itself, and a lone writer makes one a put. About as many fill 64 MiB. */
+/**
+ * Startup verifies each record separately, and a single writer produces one record per put. This many fill about 64
+ * MiB.
+ */
 const allowanceRecordsMax = 200_000;
-/** What comes with a log of this size fits the rest of the reserve. */
+/** The state written by a log of this size fits into the rest of the reserve. */
 const shortLogBytes = 64 * mebibyte;
-/** A put leaves its value as the current record and in the history, beside the one that it replaced. */
+/** A put stores its value as the current record and in the history, next to the value that it replaced. */
 const stateBytesPerLogByte = 3;
 
 export interface Stored {
-  /** Of the present values. */
+  /** The size of the current values. */
   readonly stateBytes: number;
   readonly historyBytes: number;
   readonly logBytes: number;
@@ -23,10 +27,11 @@ export interface Stored {
 }
 
 /**
- * How large a log may grow before a snapshot is worth its cost. A snapshot reads the present values and the history,
- * however small it is once deflated. So the log may be as large as the history, or half as large as both.
+ * How large the log may grow before a snapshot is worth its cost. A snapshot reads the current values and the history,
+ * however well they compress. So the log may be as large as the history, or half as large as both together.
  *
- * `spareBytes`: what the disk has beyond its reserve. As that shrinks, the snapshot comes before writes are refused.
+ * `spareBytes` is the free space beyond the reserve. As it shrinks, the snapshot comes earlier, before writes are
+ * rejected.
  */
 export function logAllowanceOf({ stateBytes, historyBytes, logRecords }: Stored, spareBytes: number): number {
   if (logRecords > allowanceRecordsMax) return 0;

@@ -69,8 +69,9 @@ async function lockOnLinux(path: string, flockProgram: string): Promise<SystemLo
 }
 
 /**
- * Binds an abstract socket that is named after the directory's device and inode. The open descriptor keeps the inode from
- * being reused. The name is visible within one network namespace. Returns what unbinds it; null if the name is taken.
+ * Binds an abstract socket that is named after the directory's device and inode. The open descriptor keeps the inode
+ * from being reused. The name is visible within one network namespace. Returns a function that unbinds it; null if the
+ * name is taken.
  */
 async function bindSocketOf(descriptor: number): Promise<(() => void) | null> {
   const { dev, ino } = fstatSync(descriptor, { bigint: true });
@@ -95,7 +96,7 @@ async function runFlock(program: string, descriptor: number): Promise<Pick<Syste
   try {
     const child = spawn(program, ["-x", "-n", "3"], {
       stdio: ["ignore", "ignore", "pipe", descriptor],
-      // The system's own first: npm puts the programs of packages at the start of PATH.
+      // System directories come first, because npm puts the programs of packages at the start of PATH.
       env: { PATH: ["/usr/bin:/bin", process.env["PATH"]].filter(Boolean).join(":") },
     });
     let complaint = "";

@@ -1,11 +1,11 @@
 /**
  * @module
- * Reading the positional lists that commands are on disk and wire, item by item and strictly.
+ * A strict item-by-item reader for the positional lists that encode commands.
  */
 
 import { CborReader, majorTypes, simpleValues } from "../../base/cbor/cbor-reader.ts";
 
-/** Thrown for bytes that are not a command of a version this node knows: the log must not hold such. */
+/** Thrown for bytes that are not a command of a version that this node knows. The log must never contain one. */
 export class CommandFormatError extends Error {
   constructor(what: string) {
     super(`not a command that this version understands: ${what}`);
@@ -22,8 +22,8 @@ export class CommandLimitError extends Error {
 }
 
 /**
- * Gives the items of a command in their order. Each throws `CommandFormatError` for an item of another kind, which it
- * names by its place in the list begun last, and `CodecError` where there is no item.
+ * Reads a command's items in order. Each method throws `CommandFormatError` for an item of the wrong type, naming its
+ * position in the current list, and `CodecError` if there is no item.
  */
 export class CommandReader extends CborReader {
   #at = 0;
@@ -47,7 +47,7 @@ export class CommandReader extends CborReader {
     }
   }
 
-  /** Begins a list; gives its length in items. `refusal` says what is wrong when it is none. */
+  /** Starts a list and returns its length. `errorMessage` is used if the item is not a list. */
   list(refusal: string): number {
     const length = this.tryArrayLength();
     if (length < 0) throw new CommandFormatError(refusal);
@@ -99,7 +99,7 @@ export class CommandReader extends CborReader {
   }
 }
 
-/** A list has so many items as its first ones say. */
+/** Checks the list's length against the length that its first items imply. */
 export function expectLength(length: number, expected: number): void {
   if (length !== expected) throw new CommandFormatError(`it has ${length} items instead of ${expected}`);
 }

@@ -1,10 +1,11 @@
 /**
  * @module
- * Commands as bytes: the CBOR of a positional list, `[version, origin, sequence, …operation]`.
+ * The encoding of commands: a positional CBOR list, `[version, origin, sequence, …operation]`.
  *
- * Sent with a token, it has a code, the token's name and place in the log next. With an idempotency key its code, key and
- * hash of the request stand before the operation. A write of a session has another code there, and its number and the lowest
- * awaited one after the hash. Operations are in `operation.ts`. A node refuses a version that it does not know.
+ * A command with a token continues after `sequence` with an opcode, the token's name and its log index. One with an
+ * idempotency key has an opcode, the key and the request hash before the operation. A session write has a different
+ * opcode there, and adds its number and the lowest awaited number after the hash. Operations are in `operation.ts`. A
+ * node rejects an unknown version.
  */
 
 import { CborWriter } from "../../base/cbor/cbor-writer.ts";
@@ -20,26 +21,26 @@ export { CommandFormatError, CommandLimitError } from "./command-reader.ts";
 
 export const commandVersion = 2;
 
-/** Of what may stand before the operation. */
+/** The opcodes of the prefixes that may precede the operation. */
 const opcodes = {
-  /** Idempotency key and hash of the request come first, then the operation. */
+  /** Followed by the idempotency key and the request hash, then the operation. */
   keyed: 32,
-  /** The same of a write in a session: its id, the hash, the write's number and the lowest awaited. From level 3 on. */
+  /** For a session write: session id, hash, write number and lowest awaited number. Since cluster version 3. */
   numbered: 33,
-  /** Name and place of the token that it was sent with come first, then all the above. From level 4 on. */
+  /** Followed by the token's name and log index, then any of the above. Since cluster version 4. */
   sent: 34,
 } as const;
-/** Version, origin and sequence; `sent`, name and place; `keyed`, key and hash; `numbered`, id, hash and two numbers. */
+/** Item counts: version, origin, sequence; opcode, name, index; opcode, key, hash; opcode, id, hash, two numbers. */
 const headItems = 3;
 const sentItems = 3;
 const keyedItems = 3;
 const numberedItems = 5;
 const originEnd = 2 ** 48;
 
-/** Used for one command after the other. As long as the longest yet, whose length the bodies of requests bound. */
+/** Reused for all commands. It grows to the longest one so far, which the request body limit bounds. */
 const writer = new CborWriter(4096);
 
-/** In bytes that share a larger buffer with others: never to be transferred. */
+/** Encodes into a pooled buffer, which must never be transferred. */
 export function encodeCommand({ origin, sequence, principal, idempotency, operation }: Command): Uint8Array {
   const form = formOf(operation);
   writer.rewind();
@@ -76,11 +77,11 @@ function writeIdempotency({ key, requestHash, place }: Idempotency): void {
 }
 
 /**
- * The inverse of `encodeCommand`. Keys and values are views of `bytes`, plain `Uint8Array`s also when `bytes` are a
+ * The inverse of `encodeCommand`. Keys and values are views of `bytes`, and plain `Uint8Array`s even if `bytes` is a
  * `Buffer`. Throws `CommandLimitError` for a well-formed command beyond a limit, and `CommandFormatError` for anything
- * else. Only heads may be longer than `encodeCommand` writes them.
+ * else. The only deviation from `encodeCommand` that it accepts is a longer CBOR head.
  *
- * The limits are checked here alone: ingress decodes each command before it proposes it.
+ * The limits are checked only here: ingress decodes each command before it proposes it.
  */
 export function decodeCommand(bytes: Uint8Array): Command {
   const items = new CommandReader(asPlain(bytes));
@@ -112,7 +113,10 @@ function readCommand(items: CommandReader): Command {
   return { origin, sequence, principal, ...readNamed(items, items.whole(), length, headItems + sentItems) };
 }
 
-/** The operation, and what makes it the same if it comes again. `opcode` is item `itemsBefore` of the command's `length`. */
+/**
+ * Reads the operation and its idempotency prefix, if any. `opcode` is item `itemsBefore` of the command's `length`
+ * items.
+ */
 function readNamed(
   items: CommandReader,
   opcode: number,
@@ -145,7 +149,7 @@ function readPlace(items: CommandReader): SessionPlace {
   return { number, awaited };
 }
 
-/** Reads what follows the opcode. The command has to be as long as its operation says, with so many items before it. */
+/** Reads what follows the opcode. The command's length must be `itemsBefore` plus the operation's length. */
 function readOperation(items: CommandReader, opcode: number, length: number, itemsBefore: number): Operation {
   const form = formOfOpcode(opcode);
   expectLength(length, itemsBefore + form.length);

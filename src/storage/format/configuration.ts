@@ -1,7 +1,7 @@
 /**
  * @module
- * Members, their changes and snapshot metadata, as they travel between nodes (§6, Figure 13): written as
- * positional lists, parsed field by field.
+ * The wire format of configurations, membership changes and snapshot metadata (§6, Figure 13): written as positional
+ * lists, parsed field by field.
  */
 
 import { CodecError } from "../../base/cbor/codec-error.ts";
@@ -15,7 +15,7 @@ import type {
 } from "../../raft/types.ts";
 import { addressOf, booleanOf, incarnationOf, listOf, nodeIdOf, recordOf, tupleOf, wholeOf, wordOf } from "./field.ts";
 
-/** Members of one cluster, learners included. */
+/** The most members in a cluster, including learners. */
 export const membersMax = 256;
 
 const stepKinds = ["addVoter", "addLearner", "remove", "update"] as const;
@@ -66,8 +66,8 @@ function memberOf(fields: readonly unknown[]): Member {
 }
 
 /**
- * `[voters, votersOutgoing, learners, learnersNext, autoLeave, [[id, httpAddr, raftAddr, incarnation, standing]]]`, and
- * the level behind that from the second one on. The revoked ids, if there are any, follow the level.
+ * `[voters, votersOutgoing, learners, learnersNext, autoLeave, [[id, httpAddr, raftAddr, incarnation, standing]]]`,
+ * followed by the cluster version from version 2 on, and then by the revoked ids if there are any.
  */
 export function configurationToWire(configuration: Configuration): unknown {
   const { voters, votersOutgoing, learners, learnersNext, autoLeave, members, level, revoked } = configuration;
@@ -82,7 +82,7 @@ export function configurationToWire(configuration: Configuration): unknown {
   return [voters, votersOutgoing, learners, learnersNext, autoLeave, rows, ...optional];
 }
 
-/** Lists sorted and without repetition; `members` exactly those that the lists name. */
+/** Checks that the lists are sorted without duplicates, and that `members` has exactly the ids in them. */
 export function configurationFromWire(value: unknown): Configuration {
   const length = Math.min(Math.max(listOf(value, "configuration").length, 6), 8);
   const [voters, votersOutgoing, learners, learnersNext, autoLeave, rows, level, revoked] = tupleOf(

@@ -1,9 +1,9 @@
 /**
  * @module
- * Log entries as bytes: one packing for the edges between threads and for peers, so that what one node
- * encoded travels unchanged.
+ * The encoding of log entries. Channels between threads and peers use the same one, so encoded entries are forwarded
+ * unchanged.
  *
- * A packed run is a CBOR array of `[term, time, type, payload]`; indices are implied by the first.
+ * A packed run is a CBOR array of `[term, time, type, payload]`. Indices follow from the first one.
  */
 
 import { CborReader } from "../../base/cbor/cbor-reader.ts";
@@ -15,12 +15,12 @@ import { unreachable } from "../../base/errors/assert.ts";
 import type { ConfigurationChange, Entry, LogIndex } from "../../raft/types.ts";
 import { parseConfigurationChange } from "./configuration.ts";
 
-/** Entry types as they stand on disk and wire. */
+/** The codes of entry types on disk and on the wire. */
 export const entryTypes = { command: 0, noop: 1, configuration: 2 } as const;
 
 export type EntryType = (typeof entryTypes)[Entry["kind"]];
 
-/** An entry to those who do not interpret it: `payload` is the command, or a change in CBOR. */
+/** An entry with an opaque `payload`: the command, or a membership change in CBOR. */
 export type PackedEntry = readonly [term: number, time: number, type: number, payload: Uint8Array];
 
 const nothing = new Uint8Array(0);
@@ -36,7 +36,7 @@ export function packEntry(entry: Entry): PackedEntry {
   }
 }
 
-/** The inverse of `packEntry`, for entries that this node or a parser at the border has already checked. */
+/** The inverse of `packEntry`, for entries that this node created or has already validated. */
 export function unpackEntry(packed: PackedEntry, index: LogIndex): Entry {
   const [term, time, code, payload] = packed;
   const type = code as EntryType;
@@ -56,12 +56,12 @@ export function encodeEntries(entries: readonly Entry[]): Uint8Array<ArrayBuffer
   return encodePacked(entries.map(packEntry));
 }
 
-/** The run in bytes of its own; no bytes for no entries. */
+/** Encodes the run into its own buffer, which is empty if there are no entries. */
 export function encodePacked(entries: readonly PackedEntry[]): Uint8Array<ArrayBuffer> {
   return entries.length === 0 ? new Uint8Array(0) : encodePackedBehind(0, entries);
 }
 
-/** The run, of at least one entry, behind `prefixBytes` bytes that the caller fills in. */
+/** Encodes a run of at least one entry after `prefixBytes` bytes that the caller fills in. */
 export function encodePackedBehind(prefixBytes: number, entries: readonly PackedEntry[]): Uint8Array<ArrayBuffer> {
   let bytes = prefixBytes + headBytes(entries.length);
   for (const [term, time, type, payload] of entries) {
@@ -81,7 +81,9 @@ export function encodePackedBehind(prefixBytes: number, entries: readonly Packed
   return writer.bytes;
 }
 
-/** Entries packed by this process; for bytes of a peer or a disk see `entriesFromPeer`. Payloads are views of `bytes`. */
+/**
+ * Decodes entries packed by this process. For a peer or a disk, use `entriesFromPeer`. Payloads are views of `bytes`.
+ */
 export function decodePacked(bytes: Uint8Array): readonly PackedEntry[] {
   const entries: PackedEntry[] = [];
   if (bytes.length === 0) return entries;
@@ -97,7 +99,9 @@ export function decodeEntries(bytes: Uint8Array, firstIndex: LogIndex): Entry[] 
   return decodePacked(bytes).map((packed, offset) => unpackEntry(packed, firstIndex + offset));
 }
 
-/** What one packed run of a peer may hold: at least as many as a leader's append does (the core counts 32 bytes an entry and more). */
+/**
+ * The limit on a peer's packed run. It must cover a leader's largest append, where each entry counts at least 32 bytes.
+ */
 export interface EntryLimits {
   readonly entriesMax: number;
 }
@@ -106,10 +110,10 @@ export interface EntryLimits {
 export const defaultEntryLimits: EntryLimits = { entriesMax: 65_536 };
 
 /**
- * Parses a run that another node or thread packed, in one pass. Every entry has four fields of the right kind, terms do not
- * fall (§5.3), and a change of members is checked field by field. Commands are views of `bytes`.
+ * Parses a run that another node or thread packed, in one pass. Checks that every entry has four fields of the right
+ * type, that terms do not decrease (§5.3), and each field of a membership change. Commands are views of `bytes`.
  *
- * Throws `CodecError`. Empty bytes are no entries.
+ * Throws `CodecError`. Empty bytes mean no entries.
  */
 export function entriesFromPeer(bytes: Uint8Array, firstIndex: LogIndex, limits: EntryLimits): Entry[] {
   if (bytes.length === 0) return [];

@@ -1,6 +1,6 @@
 /**
  * @module
- * Checks of single fields of decoded foreign values: each gives the field, typed, or throws `CodecError`.
+ * Validators for single fields of decoded untrusted values. Each returns the typed field or throws `CodecError`.
  */
 
 import { isIncarnation, isNodeId } from "../../base/address/node-id.ts";
@@ -10,13 +10,13 @@ import type { NodeId } from "../../raft/types.ts";
 
 const addressPattern = /^[A-Za-z0-9._:[\]%-]{0,320}$/;
 
-/** A whole number from 0 to 2^53 - 1: a term, an index, a count. */
+/** An integer from 0 to 2^53 - 1: a term, an index, a count. */
 export function wholeOf(value: unknown, name: string): number {
   if (typeof value === "number" && Number.isSafeInteger(value) && value >= 0) return value;
   throw wrong(name, "a whole number from 0 to 2^53 - 1");
 }
 
-/** A whole number of either sign: an id that its owner chose and only has repeated to it. */
+/** An integer of either sign, for an id that the sender chose and that is only echoed. */
 export function integerOf(value: unknown, name: string): number {
   if (typeof value === "number" && Number.isSafeInteger(value)) return value;
   throw wrong(name, "a whole number");
@@ -49,19 +49,19 @@ export function nodeIdOf(value: unknown, name: string): NodeId {
   throw wrong(name, "a node id");
 }
 
-/** `host:port`, or nothing; whether it can be dialled shows when it is. */
+/** `host:port` or empty. Only the characters are checked, not whether it can be dialled. */
 export function addressOf(value: unknown, name: string): string {
   if (typeof value === "string" && addressPattern.test(value)) return value;
   throw wrong(name, "an address");
 }
 
-/** Names a data directory; empty when it is not known yet. */
+/** The id of a data directory; empty if not known yet. */
 export function incarnationOf(value: unknown, name: string): string {
   if (isIncarnation(value)) return value;
   throw wrong(name, "an incarnation");
 }
 
-/** One of the words given. */
+/** One of the given strings. */
 export function wordOf<Word extends string>(value: unknown, words: readonly Word[], name: string): Word {
   const word = words.find((each) => each === value);
   if (word !== undefined) return word;

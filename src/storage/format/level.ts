@@ -1,20 +1,22 @@
 /**
  * @module
- * Which levels of formats this build reads: entries, messages between nodes, and snapshots. docs/formats.md lists them.
+ * The cluster versions whose entries, peer messages and snapshots this build reads. docs/formats.md lists them.
  */
 
 import type { Command, Operation } from "../../kv/command.ts";
 import type { SettingSpace } from "../../kv/rows/keys.ts";
 
 /**
- * The highest. Level 1 is what version 0.1 reads; level 2 has what nodes remember of each other
- * (`src/raft/rollback/witness.ts`); level 3 has write sessions (`src/kv/machine/write-session.ts`), and commands that end many leases;
- * level 4 has settings (`src/kv/setting.ts`), and commands that say which token they were sent with. The docs list what
- * level 5 has.
+ * The highest supported cluster version. Version 1 is what release 0.1 reads. Version 2 adds peer records. Version 3
+ * adds write sessions and commands that expire many leases. Version 4 adds cluster metadata and commands that name
+ * their token. docs/formats.md lists what version 5 adds.
  */
 export const levelMax = 5;
 
-/** From which level on the log may hold an operation. A node that meets one that it does not know stops. */
+/**
+ * The first cluster version in which the log may hold each operation. A node stops on an operation that it does not
+ * know.
+ */
 export const operationLevels: Readonly<Record<Operation["kind"], number>> = {
   put: 1,
   delete: 1,
@@ -28,13 +30,13 @@ export const operationLevels: Readonly<Record<Operation["kind"], number>> = {
   compact: 1,
   sessionOpen: 3,
   leasesExpire: 3,
-  setting: 4,
+  metadata: 4,
 };
 
 /** Cache groups with `followCacheControl` or `passContentType`. An earlier release would silently ignore both. */
 export const groupOptionsLevel = 5;
 
-/** The level that a setting needs. A null value deletes it. */
+/** The cluster version that a metadata change needs. A null value is a deletion. */
 export function settingLevel({
   space,
   value,
@@ -50,12 +52,12 @@ export function settingLevel({
   return hasGroupOptions ? groupOptionsLevel : operationLevels.setting;
 }
 
-/** The level that an operation needs with its content. */
+/** The cluster version that an operation needs, given its content. */
 export function operationLevel(operation: Operation): number {
   return operation.kind === "setting" ? settingLevel(operation) : operationLevels[operation.kind];
 }
 
-/** The same of a whole command. Numbers of writes came with sessions, and tokens with settings. */
+/** The cluster version that a command needs. Write numbers came with sessions, and tokens with metadata. */
 export function commandLevel({ operation, principal, idempotency }: Omit<Command, "origin" | "sequence">): number {
   return Math.max(
     operationLevel(operation),

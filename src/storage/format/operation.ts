@@ -1,6 +1,6 @@
 /**
  * @module
- * The operation of a command as bytes: its opcode, and its items. Each kind has one entry here, with both directions.
+ * The encoding of a command's operation: its opcode and its items. Each kind has one entry here, for both directions.
  */
 
 import type { CborWriter } from "../../base/cbor/cbor-writer.ts";
@@ -15,11 +15,11 @@ import { readRange, readTransaction, writeRange, writeTransaction } from "./tran
 type OperationOf<Kind> = Extract<Operation, { readonly kind: Kind }>;
 
 export interface OperationForm<Of = Operation> {
-  /** Below 32, and never given a second meaning. */
+  /** Below 32, and never reused. */
   readonly opcode: number;
-  /** The opcode included. */
+  /** The number of items, including the opcode. */
   readonly length: number;
-  /** Both are of what follows the opcode. */
+  /** `write` and `read` handle the items after the opcode. */
   write(writer: CborWriter, operation: Of): void;
   read(items: CommandReader): Of;
 }
@@ -118,7 +118,7 @@ const forms: { readonly [Kind in Operation["kind"]]: OperationForm<OperationOf<K
     },
     read: (items) => ({ kind: "leasesExpire", leases: readDueLeases(items) }),
   },
-  setting: {
+  metadata: {
     opcode: 14,
     length: 5,
     write: writeSettingChange,
@@ -126,7 +126,7 @@ const forms: { readonly [Kind in Operation["kind"]]: OperationForm<OperationOf<K
   },
 };
 
-/** A put that grants its own lease has the time to live in place of the lease's id. */
+/** A put that grants its own lease has the time to live instead of the lease id. */
 const putWithTtl: OperationForm<OperationOf<"put">> = {
   opcode: 4,
   length: 6,
@@ -151,7 +151,7 @@ export function formOf(operation: Operation): OperationForm {
   return operation.kind === "put" && operation.ttlMs !== undefined ? putWithTtl : forms[operation.kind];
 }
 
-/** Throws `CommandFormatError` for one that this version does not know. */
+/** Throws `CommandFormatError` for an unknown opcode. */
 export function formOfOpcode(opcode: number): OperationForm {
   const form = byOpcode.get(opcode);
   if (form === undefined) throw new CommandFormatError(`its operation is ${opcode}`);

@@ -1,6 +1,6 @@
 /**
  * @module
- * Changes of settings as items of a command: space, name, value or null, and what is expected to be there.
+ * The encoding of a metadata change in a command: space, name, value or null, and precondition.
  */
 
 import type { CborWriter } from "../../base/cbor/cbor-writer.ts";
@@ -9,7 +9,7 @@ import { settingSpaceCodes, settingSpaces } from "../../kv/rows/keys.ts";
 import type { SettingChange } from "../../kv/setting.ts";
 import { CommandFormatError, type CommandReader } from "./command-reader.ts";
 
-/** Beyond these codes, it is the place in the log of the one document that is meant. */
+/** A higher code is the log index of the expected item, plus the length of this list. */
 const expectedCodes = ["any", "absent", "present"] as const satisfies readonly SettingChange["expected"][];
 
 export function writeSettingChange(writer: CborWriter, { space, name, value, expected }: SettingChange): void {

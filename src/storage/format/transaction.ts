@@ -18,7 +18,7 @@ import {
 import { CommandFormatError, type CommandReader, expectLength } from "./command-reader.ts";
 
 const opcodes = { put: 1, get: 2, range: 3, delete: 4, deleteRange: 5, txn: 6 } as const;
-/** By opcode: the length of the operation's list, the opcode included. */
+/** The length of each operation's list, including the opcode. Indexed by opcode. */
 const lengths = [undefined, 5, 2, 6, 2, 3, 2] as const;
 const targets = ["value", ...numberTargets] as const;
 

@@ -15,9 +15,10 @@ import { destroyLevel } from "./level-log.ts";
 const options = { writeBufferSize: 64 * 1024, cacheSize: 0, compression: false } as const;
 
 /**
- * Gives what releases it. `directory` is a real path: two spellings would be two locks.
+ * Locks the directory, and returns a function that releases the lock. `directory` must be a real path: two spellings
+ * would be two locks.
  *
- * Throws `StartError` when another process has it; names `place` to the operator.
+ * Throws `StartError` if another process holds the lock. Error messages name `location`.
  */
 export async function lockDirectory(directory: string, place: string): Promise<() => Promise<void>> {
   const open = async (): Promise<() => Promise<void>> => {

@@ -1,9 +1,9 @@
 /**
  * @module
- * The files of a log on a disk.
+ * The log's files on a real disk.
  *
- * Writes and syncs are synchronous calls: the log has a thread of its own, which has nothing else to do, and a hop to
- * libuv's pool and back costs a small batch more than its write.
+ * Writes and syncs are synchronous: the log has its own thread with nothing else to do, and for a small batch the round
+ * trip to libuv's pool costs more than the write.
  */
 
 import { closeSync, fdatasyncSync, fstatSync, openSync, readSync, writeSync } from "node:fs";
@@ -20,9 +20,12 @@ import {
 } from "../disk/files.ts";
 import type { LogFiles } from "./log-files.ts";
 
-/** Zeros are written and synced in pieces, so that a write of the log never waits for many of them. */
+/** Zeros are written and synced in chunks of this size, so that a log write never waits behind a large sync. */
 const zerosPerSync = 1024 * 1024;
-/** Linux caches a file in pieces as large as the writes that made it, and a later small write works through its whole piece. */
+/**
+ * Kept small: Linux caches a file in units as large as the writes that created it, and a later small write processes
+ * its whole unit.
+ */
 const zeros: Buffer = Buffer.alloc(64 * 1024);
 
 export class DiskLogFiles implements LogFiles {
@@ -35,7 +38,7 @@ export class DiskLogFiles implements LogFiles {
 
   async open(): Promise<readonly string[]> {
     await makeDirectoryDurably(this.place);
-    // A process that was killed may have left names unsynced.
+    // A killed process may have left directory entries unsynced.
     await syncDirectory(this.place);
     try {
       return await readdir(this.place);

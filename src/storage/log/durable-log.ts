@@ -1,10 +1,10 @@
 /**
  * @module
- * The log with its watermark: what is acknowledged is on disk, and its loss would be noticed.
+ * The log together with its watermark: acknowledged entries are on disk, and their loss is detected.
  *
- * Order of a write: lower the watermark when entries are replaced, durably; the batch, synced; the watermark;
- * its sync when term or vote changed. Whatever moment a crash picks, the watermark says no more than the log
- * holds, and no less than was acknowledged.
+ * A write has four steps. If it replaces entries, it first lowers the watermark and syncs it. Then it writes and syncs
+ * the batch, writes the watermark, and syncs the watermark if term or vote changed. After a crash at any point, the
+ * watermark is no higher than the log, and no lower than what was acknowledged.
  */
 
 import { StorageError } from "../../base/errors/balsa-error.ts";
@@ -17,7 +17,7 @@ import type { Watermark } from "./watermark/watermark.ts";
 export class DurableLog {
   readonly #storage: LogStorage;
   readonly #watermark: Watermark;
-  /** Names both to an operator. */
+  /** The location that error messages name. */
   readonly #place: string;
 
   constructor(storage: LogStorage, watermark: Watermark, place: string) {
@@ -26,7 +26,7 @@ export class DurableLog {
     this.#place = place;
   }
 
-  /** Throws `StorageError` when the log does not verify or lacks what has been acknowledged. */
+  /** Throws `StorageError` if the log does not verify or has lost acknowledged entries. */
   async open(): Promise<LogContents> {
     const contents = await this.#storage.open();
     try {
@@ -39,7 +39,7 @@ export class DurableLog {
     return contents;
   }
 
-  /** As `LogStorage.write`; may be acknowledged when it resolves. */
+  /** Like `LogStorage.write`. The write may be acknowledged once this resolves. */
   async write(operations: readonly LogOperation[]): Promise<LogHead> {
     const before = this.#watermark.mark;
     const kept = this.#storage.kept(operations);

@@ -1,13 +1,13 @@
 /**
  * @module
- * The log as builds before the segments kept it: rows of LevelDB. It is read once, to be carried over.
+ * The log format of builds before segments: rows in LevelDB. It is read once, for migration.
  *
  *     0 1               term and vote  version, checksum (16), body in CBOR
  *     0 2               start          the same
- *     lane, index u64   record         by its first entry
+ *     lane, index u64   record         keyed by its first entry
  *
- * A lane is the prefix byte of one life of the log: the start names the one that counts. Records of other lanes, and
- * those up to the start, were only waiting to be swept.
+ * A lane is a key prefix that changed with each reset of the log. The start row names the valid lane. Records in other
+ * lanes, and those up to the start, are garbage that was not yet removed.
  */
 
 import { Level } from "level";
@@ -32,14 +32,14 @@ const options = { keyEncoding: "buffer", valueEncoding: "buffer" } as const;
 const rowsPerRead = 1000;
 const bytesPerRead = 4 * 1024 * 1024;
 
-/** Removes a database's own files from the directory, and the directory when nothing else is there. Fails while it is open. */
+/** Removes the database's files, and the directory too if it is then empty. Fails while the database is open. */
 export function destroyLevel(directory: string): Promise<void> {
-  // The types of `level` leave out what browsers lack; on Node it is a ClassicLevel.
+  // The types of `level` omit what browsers lack. On Node it is a ClassicLevel.
   return (Level as unknown as { destroy(directory: string): Promise<void> }).destroy(directory);
 }
 
 export class LevelLog {
-  /** Names the log to an operator: the directory. */
+  /** The directory, for error messages. */
   readonly #place: string;
   readonly #level: Level<Buffer, Buffer>;
 
@@ -63,7 +63,10 @@ export class LevelLog {
     return this.#level.close();
   }
 
-  /** What makes an empty log the same as this one, a part at a time. Throws `StorageError` when anything does not verify. */
+  /**
+   * Yields, in batches, the operations that turn an empty log into a copy of this one. Throws `StorageError` if
+   * anything does not verify.
+   */
   async *operations(): AsyncGenerator<readonly LogOperation[]> {
     const meta = await this.#readMeta();
     if (meta === null) return;
@@ -121,7 +124,7 @@ export class LevelLog {
     };
   }
 
-  /** What verifies was written in this version, so its shape is known. */
+  /** Verifies and decodes a row. Its version and checksum vouch for its shape. */
   #unseal(key: Buffer, row: Buffer | undefined, what: string): readonly unknown[] {
     if (row === undefined) throw new StorageError(`${this.#place}: ${what} is missing`);
     const body = row.subarray(bodyOffset);
@@ -133,7 +136,7 @@ export class LevelLog {
   }
 }
 
-/** Puts an empty log where that one starts, with its newest snapshot, term and vote. */
+/** The operations that give an empty log this start, snapshot, term and vote. */
 function startingAt({ link, snapshot }: LogStart, hardState: HardState): readonly LogOperation[] {
   const { index: lastIndex, term } = link;
   const operations: LogOperation[] = [];

@@ -1,13 +1,13 @@
 /**
  * @module
- * The directory of a node's log, as one process uses it:
+ * The directory of a node's log:
  *
- *     in-use/     LevelDB, empty: its lock keeps other processes out
+ *     in-use/     an empty LevelDB, whose lock keeps other processes out
  *     segments/   the log
  *
- * Builds before the segments kept a LevelDB in the directory itself. Their log is carried over before it is used. Until
- * the new one is whole nothing says that it is there; then one rename does, of the node's identity, whose version those
- * builds refuse. So a crash at any moment leaves one of the two whole.
+ * Builds before segments stored the log in a LevelDB in the directory itself. Such a log is migrated before use. The
+ * new log is ignored until it is complete. Then one atomic rename switches the node's identity to a version that those
+ * builds reject. So a crash at any point leaves one complete log.
  */
 
 import { join } from "node:path";
@@ -20,15 +20,15 @@ import { SegmentLog } from "./segments/segment-log.ts";
 
 export interface LogDirectory {
   readonly files: DiskLogFiles;
-  /** Lets other processes in. */
+  /** Releases the directory's lock. */
   readonly release: () => Promise<void>;
 }
 
 /**
- * `directory` is a real path, `root` that of the node's whole directory.
+ * Locks the log's directory, and migrates an old log. `directory` and `root`, the data directory, are real paths.
  *
- * Throws `StartError` when another process uses the log, `StorageError` when one that is to be carried over does not
- * verify: then nothing has changed.
+ * Throws `StartError` if another process uses the log. Throws `StorageError`, and changes nothing, if an old log does
+ * not verify.
  */
 export async function openLogDirectory(directory: string, root: string): Promise<LogDirectory> {
   await makeDirectoryDurably(directory);
@@ -44,7 +44,9 @@ export async function openLogDirectory(directory: string, root: string): Promise
   }
 }
 
-/** The old log stays open, and so locked, until earlier builds refuse the directory. */
+/**
+ * Migrates a LevelDB log. It stays open, and so locked, until the identity has a version that earlier builds reject.
+ */
 async function carryOver(directory: string, segments: string, root: string): Promise<void> {
   const old = await LevelLog.open(directory);
   try {
@@ -62,7 +64,7 @@ async function carryOver(directory: string, segments: string, root: string): Pro
   }
 }
 
-/** LevelDB removes its lock's file last. */
+/** Removes what remains of the old log. LevelDB deletes `LOCK` last, so without that file nothing remains. */
 async function removeLevelLog(directory: string): Promise<void> {
   if (!(await isAccessible(join(directory, "LOCK")))) return;
   await destroyLevel(directory);

@@ -1,30 +1,34 @@
 /**
  * @module
- * A directory of files, as far as the log needs it: on a disk, in memory, or on a simulated disk.
+ * The file operations that the log needs: on a disk, in memory, or on a simulated disk.
  */
 
 /**
- * Called by one owner, one write at a time. Whatever rejects ends the node: what the disk then holds is unknown.
+ * Has one caller, which makes one write at a time. Any failure stops the node, because the disk's contents are then
+ * unknown.
  *
- * Reads are synchronous: the log has a thread of its own, and what it reads is mostly in the system's cache.
+ * Reads are synchronous: the log has its own thread, and mostly reads from the page cache.
  */
 export interface LogFiles {
-  /** Names the directory to an operator. */
+  /** The directory's name in error messages. */
   readonly place: string;
 
-  /** Makes the directory when it is missing. Gives the names of its files, which are durable. */
+  /** Creates the directory if it is missing. Returns the names of its files, which are durable. */
   open(): Promise<readonly string[]>;
 
-  /** Bytes of the file. */
+  /** The file's size in bytes. */
   size(name: string): number;
 
-  /** Fills `into` from `position` on. Gives how many bytes there were: fewer only at the file's end. */
+  /** Fills `into` from `position` on. Returns the number of bytes read: fewer only at the end of the file. */
   read(name: string, position: number, into: Buffer): number;
 
-  /** Makes a file of so many zeros, in place of one of that name; durable but for its name. Beside writes to other files. */
+  /**
+   * Creates or replaces a file of `bytes` zeros. Its contents are durable, its name is not. May run concurrently with
+   * writes to other files.
+   */
   create(name: string, bytes: number): Promise<void>;
 
-  /** Durable when it resolves. Within the file's size. */
+  /** Writes within the file's size. Durable when it resolves. */
   write(name: string, position: number, bytes: Buffer): Promise<void>;
 
   /** Durable when it resolves. */
@@ -40,7 +44,7 @@ export interface LogFiles {
 export class FileWindow {
   readonly #files: LogFiles;
   readonly #bytesPerRead: number;
-  /** Whether the next piece may overwrite the one before: then views last until the next call. */
+  /** Whether the next chunk may overwrite the previous one. If so, a view is valid only until the next call. */
   readonly #isReused: boolean;
   #piece: Buffer = Buffer.alloc(0);
   #name = "";
@@ -52,7 +56,7 @@ export class FileWindow {
     this.#isReused = isReused;
   }
 
-  /** Fewer bytes only at the file's end. */
+  /** Returns fewer bytes only at the end of the file. */
   view(name: string, position: number, bytes: number): Buffer {
     const offset = position - this.#from;
     if (name !== this.#name || offset < 0 || offset + bytes > this.#piece.byteLength) this.#load(name, position, bytes);

@@ -1,8 +1,8 @@
 /**
  * @module
- * Restores a lost `identity.json`: the watermark beside it names its owner too, three times, with checksums.
+ * Restores a lost `identity.json` from the watermark, which holds three checksummed copies of the identity.
  *
- * The directory stays who it was, because nothing that it has promised was in that file.
+ * The node can keep its identity, because that file held no term, vote or entry.
  */
 
 import { readFile, realpath } from "node:fs/promises";
@@ -19,7 +19,10 @@ import {
 import { errorCode, isAccessible } from "../disk/files.ts";
 import { decodeSlot, slotBytes } from "./watermark/mark.ts";
 
-/** Who owns the directory, if `identity.json` is missing or damaged and the watermark is not; else null. Changes nothing. */
+/**
+ * The identity from the watermark, if `identity.json` is missing or damaged and the watermark is intact; otherwise
+ * null. Changes nothing.
+ */
 export async function findLostIdentity(data: string): Promise<DirectoryIdentity | null> {
   if (!(await isIdentityLost(data))) return null;
   const root = await realpath(data);
@@ -31,12 +34,12 @@ export async function findLostIdentity(data: string): Promise<DirectoryIdentity 
     if (slot !== null) slots.push(slot);
   }
   const newest = slots.sort((one, other) => other.sequence - one.sequence)[0];
-  // How the node began counts only as long as its log is empty. Then there is nothing to save.
+  // `begin` matters only while the log is empty, and an empty log is not worth restoring.
   if (newest === undefined || newest.mark.last.index === 0) return null;
   return { ...newest.identity, begin: { kind: "bootstrap" } };
 }
 
-/** Writes what `findLostIdentity` has found. False, and nothing is written, if it found nothing. */
+/** Writes the identity that `findLostIdentity` finds. Returns false, and writes nothing, if there is none. */
 export async function restoreLostIdentity(data: string): Promise<boolean> {
   const identity = await findLostIdentity(data);
   if (identity === null) return false;
@@ -46,7 +49,7 @@ export async function restoreLostIdentity(data: string): Promise<boolean> {
     await isAccessible(join(logDirectory, "CURRENT")),
     await isAccessible(join(logDirectory, "segments")),
   ];
-  // The log was being carried over, and only the lost file said which of the two counts.
+  // The log was being migrated, and only the lost file recorded which copy is valid.
   if (isLevel && isSegments) return false;
   await writeLostIdentity(root, identity, isLevel);
   return true;
@@ -59,7 +62,7 @@ export async function isIdentityLost(data: string): Promise<boolean> {
   try {
     return (await readIdentity(root)) === null && (await orphanIn(root)) !== undefined;
   } catch (cause) {
-    // One that cannot be read may be sound, and one of a later version is.
+    // An unreadable file may be intact, and a file of a later version is not lost either.
     return cause instanceof StorageError && !/^E[A-Z]+$/.test(errorCode(cause.cause));
   }
 }

@@ -1,23 +1,23 @@
 /**
  * @module
- * Where the records of the log begin, in the log and on disk.
+ * Maps the first index of each log record to its address on disk.
  */
 
 import { assert } from "../../base/errors/assert.ts";
 import type { LogIndex } from "../../raft/types.ts";
 
-/** Counts the bytes of all segments in use, one behind the other, without what lies unused at their ends. */
+/** A byte offset into the concatenation of all live segments, without the unused space at their ends. */
 export type Address = number;
 
 /**
- * The records above the start, which follow each other without a gap. So do their addresses, except for what was
- * replaced. Each takes 16 bytes here. That is less than half of what the smallest one takes on disk, and 16 KiB for 64 MiB
- * of full ones.
+ * The records above the start. Their indexes have no gaps, and their addresses have gaps only where records were
+ * replaced. Each record takes 16 bytes here: less than half of the smallest one on disk, and 16 KiB for 64 MiB of full
+ * ones.
  */
 export class RecordPlaces {
-  /** The first index of each, ascending. */
+  /** The first index of each record, ascending. */
   #firsts: LogIndex[] = [];
-  /** Ascending too: what replaces is written later. */
+  /** Also ascending, because a replacement is written after what it replaces. */
   #addresses: Address[] = [];
   #lastIndex: LogIndex;
 
@@ -29,12 +29,12 @@ export class RecordPlaces {
     return this.#firsts.length;
   }
 
-  /** Of the first record; null when there is none. */
+  /** The address of the first record; null if there is none. */
   get firstAddress(): Address | null {
     return this.#addresses[0] ?? null;
   }
 
-  /** The record after the last one, with its entries up to `lastIndex`. */
+  /** Adds a record whose last entry is `lastIndex`. */
   append(lastIndex: LogIndex, address: Address): void {
     assert(lastIndex > this.#lastIndex, "a record holds an entry");
     this.#firsts.push(this.#lastIndex + 1);
@@ -42,7 +42,7 @@ export class RecordPlaces {
     this.#lastIndex = lastIndex;
   }
 
-  /** The last records written are at these addresses. The first ones of them may be compacted already. */
+  /** Sets the addresses of the records that were just written. The first of them may already be compacted. */
   settle(addresses: readonly Address[]): void {
     const count = Math.min(addresses.length, this.#addresses.length);
     this.#addresses.splice(this.#addresses.length - count, count, ...addresses.slice(addresses.length - count));
@@ -55,7 +55,7 @@ export class RecordPlaces {
     return first;
   }
 
-  /** Of the record that begins with this entry. */
+  /** The address of the record that starts with this entry. */
   addressOf(first: LogIndex): Address {
     const position = this.#positionOf(first);
     const address = this.#addresses[position];
@@ -63,7 +63,7 @@ export class RecordPlaces {
     return address;
   }
 
-  /** Where the log can start, at or below `index`: where a record ends. */
+  /** The last record boundary at or below `index`: the log can start only at a boundary. */
   endAtOrBelow(index: LogIndex): LogIndex {
     return index >= this.#lastIndex ? this.#lastIndex : this.firstOf(index + 1) - 1;
   }
@@ -85,7 +85,7 @@ export class RecordPlaces {
     this.#addresses = this.#addresses.slice(count);
   }
 
-  /** Of the last record that begins at or below `index`; -1 when none does. */
+  /** The position of the last record that starts at or below `index`; -1 if there is none. */
   #positionOf(index: LogIndex): number {
     let from = 0;
     let to = this.#firsts.length;

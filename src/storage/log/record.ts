@@ -1,12 +1,12 @@
 /**
  * @module
- * A run of log entries on disk: a versioned envelope whose chain hash is its checksum too.
+ * A record: a run of log entries on disk, in a versioned envelope whose chain hash is also its checksum.
  *
  *     0       1                9                25
  *     version first index u64  chain hash (16)  the run, as `encodePacked` packs it …
  *
- * Big-endian. The chain hash is the first 16 bytes of SHA-256 over the record with the predecessor's chain hash
- * in its own place. So it stands for every byte of the log up to its record.
+ * Big-endian. The chain hash is the first 16 bytes of SHA-256 over the record, with the previous record's chain hash in
+ * that field. So it covers every byte of the log up to its record.
  */
 
 import { hash } from "node:crypto";
@@ -14,58 +14,63 @@ import { assert } from "../../base/errors/assert.ts";
 import type { ClusterTime, EntryId, LogIndex } from "../../raft/types.ts";
 import { decodePacked, encodePackedBehind, type PackedEntry } from "../format/entries.ts";
 
-/** Of a digest, these first bytes are kept. */
+/** A checksum is a digest truncated to this many bytes. */
 export const checksumBytes = 16;
 const recordVersion = 2;
 const firstIndexOffset = 1;
 const chainHashOffset = 9;
 const runOffset = 25;
 
-/** What a record holds at most, unless a single entry is larger: so much is read for one entry, or to replace one. */
+/**
+ * The maximum size of a record, unless a single entry is larger. Reading or replacing one entry reads its whole record.
+ */
 export const recordBytesMax: number = 64 * 1024;
 
-/** What an entry takes in a packed run beside its payload, at most: five heads, of them two doubles. */
+/** The most that an entry adds to its payload in a packed run: five CBOR headers, two of them doubles. */
 const entryOverheadBytes = 25;
 
-/** Where a record stands in the chain: what the next one is sealed and verified by. */
+/** A record's position in the hash chain, which is needed to seal or verify the next record. */
 export interface ChainPoint {
-  /** Of the record's last entry. */
+  /** The index of the record's last entry. */
   readonly index: LogIndex;
   /** 16 bytes. */
   readonly chainHash: Uint8Array;
 }
 
-/** A point of the chain with all that is known of its entry. */
+/** A chain point with the term and time of its entry. */
 export interface ChainLink extends EntryId, ChainPoint {
   readonly time: ClusterTime;
 }
 
-/** What a record says, once it was sealed here or verified. */
+/** The contents of a record that was sealed here or verified. */
 export interface Run {
   readonly firstIndex: LogIndex;
   /** At least one; payloads are views of the record. */
   readonly entries: readonly PackedEntry[];
-  /** Of the last entry; the hash is a view of the record. */
+  /** The link of the last entry. Its hash is a view of the record. */
   readonly link: ChainLink;
 }
 
-/** The link before the first entry of a log that starts at `index` with nothing known below it. */
+/** The link that seeds the hash chain of a log that starts after `start`. */
 export function firstLink(start: EntryId & { readonly time: ClusterTime }): ChainLink {
   const seed = `balsa log after index ${start.index} of term ${start.term}`;
   return { index: start.index, term: start.term, time: start.time, chainHash: checksum(seed) };
 }
 
-/** The first 16 bytes of SHA-256: the checksum of what the log writes. */
+/** The first 16 bytes of SHA-256: the checksum of everything that the log writes. */
 export function checksum(bytes: Uint8Array | string): Buffer {
   return hash("sha256", bytes, "buffer").subarray(0, checksumBytes);
 }
 
-/** As `checksum`, in one character a byte and more of them than count: inside the heap, at half the price of a buffer. */
+/**
+ * The whole SHA-256 as a string, one character per byte; only the first 16 count. It costs half as much as a Buffer,
+ * and stays on the heap.
+ */
 export function checksumText(bytes: Uint8Array): string {
   return hash("sha256", bytes, "binary");
 }
 
-/** How the entries are divided among records: in order, each as many as one holds. */
+/** Splits the entries, in order, into runs that each fit one record. */
 export function splitRun(entries: readonly PackedEntry[]): readonly (readonly PackedEntry[])[] {
   const pieces: (readonly PackedEntry[])[] = [];
   let from = 0;
@@ -83,7 +88,7 @@ export function splitRun(entries: readonly PackedEntry[]): readonly (readonly Pa
   return pieces;
 }
 
-/** The record of the entries that follow `previous`, at least one; payloads are copied. */
+/** Encodes and hashes a record of one or more entries that follow `previous`. Payloads are copied. */
 export function sealRecord(previous: ChainPoint, entries: readonly PackedEntry[]): Buffer {
   assert(entries.length > 0, "a record holds an entry");
   const record = Buffer.from(encodePackedBehind(runOffset, entries).buffer);
@@ -94,7 +99,7 @@ export function sealRecord(previous: ChainPoint, entries: readonly PackedEntry[]
   return record;
 }
 
-/** Where the chain stands after a record that was sealed from these entries, or holds them. */
+/** The chain link at the end of a record. `entries` are the record's entries. */
 export function linkOf(record: Buffer, entries: readonly PackedEntry[]): ChainLink {
   const last = entries.at(-1);
   assert(last !== undefined, "a record holds an entry");
@@ -102,7 +107,7 @@ export function linkOf(record: Buffer, entries: readonly PackedEntry[]): ChainLi
   return { index: readU64(record, firstIndexOffset) + entries.length - 1, term, time, chainHash: chainHashOf(record) };
 }
 
-/** What a record that was sealed here or verified says. */
+/** Decodes a record that was sealed here or verified. */
 export function openRecord(record: Buffer): Run {
   const entries = decodePacked(record.subarray(runOffset));
   return { firstIndex: readU64(record, firstIndexOffset), entries, link: linkOf(record, entries) };
@@ -114,9 +119,9 @@ export function chainHashOf(record: Buffer): Uint8Array {
 }
 
 /**
- * Why `record` cannot be the one that follows `previous`; null when it is.
+ * Why `record` cannot follow `previous`; null if it does.
  *
- * The record is the same afterwards, but is written to meanwhile: nobody else may be reading it.
+ * It modifies the record temporarily, so no other code may read the record meanwhile.
  */
 export function findFault(previous: ChainPoint, record: Buffer): string | null {
   const fault = findFaultAlone(previous.index + 1, record);
@@ -124,7 +129,10 @@ export function findFault(previous: ChainPoint, record: Buffer): string | null {
   return isChained(previous, record) ? null : "its chain hash differs";
 }
 
-/** As `findFault` for a record whose predecessor is not at hand: its chain hash is verified by what follows it, the rest is not. */
+/**
+ * Like `findFault`, without the previous record: checks only length, version and first index. The next record verifies
+ * its chain hash.
+ */
 export function findFaultAlone(firstIndex: LogIndex, record: Buffer): string | null {
   if (record.length <= runOffset) return `it is cut off after ${record.length} bytes`;
   if (record[0] !== recordVersion) return `its format version is ${record[0]}, this node reads ${recordVersion}`;
@@ -132,7 +140,7 @@ export function findFaultAlone(firstIndex: LogIndex, record: Buffer): string | n
   return found === firstIndex ? null : `it begins with entry ${found}`;
 }
 
-/** By the entry that the record is to begin with, for one too damaged to be read. */
+/** Describes a damaged record by the index that it should start with, since it may be unreadable. */
 export function describeFault(firstIndex: LogIndex, fault: string): string {
   return `entry ${firstIndex} does not verify: ${fault}`;
 }
@@ -145,7 +153,7 @@ function isChained(previous: ChainPoint, record: Buffer): boolean {
   return stored.equals(expected);
 }
 
-/** Whole numbers up to 2^53. */
+/** Writes a non-negative integer up to 2^53. */
 export function writeU64(bytes: Buffer, offset: number, value: number): void {
   bytes.writeUInt32BE(Math.floor(value / 0x1_0000_0000), offset);
   bytes.writeUInt32BE(value % 0x1_0000_0000, offset + 4);

@@ -1,11 +1,11 @@
 /**
  * @module
- * From a backup to the state that a new cluster begins with.
+ * Converts a backup into the initial state of a new cluster.
  *
- * Nothing that was learned from an earlier cluster holds in the new one. It starts above all earlier revisions and lease
- * ids (`start-position.ts`), and everything below is compacted. So an old condition fails, an old watch must start again, an
- * old lease is unknown, and an old fence is lower than every new one. The revisions of all keys are raised by one offset,
- * because locks and elections depend on their order.
+ * No revision or lease id of an earlier cluster is valid in the new one. It starts above all of them
+ * (`start-position.ts`), and everything below is compacted. So an old condition fails, an old watch must start again,
+ * an old lease is unknown, and an old fence is lower than every new one. The revisions of all keys are raised by one
+ * offset, because locks and elections depend on their order.
  */
 
 import { crc32 } from "node:zlib";
@@ -37,11 +37,11 @@ import type { SnapshotDirectory } from "./snapshot-directory.ts";
 import { requireClockAbove, type StartPosition, startPositionAt } from "./start-position.ts";
 import { type SnapshotRows, writeSnapshot } from "./write-snapshot.ts";
 
-/** The new cluster's first; its first leader is elected in the next. */
+/** The term of the restored state. The first leader is elected in the next term. */
 const firstTerm = 1;
 const nothing = new Uint8Array(0);
 
-/** A lease of the backup, as the new cluster has it. */
+/** A lease from the backup, with its id in the new cluster. */
 interface RestoredLease {
   readonly id: number;
   /** The keys that are attached to it, and their size. */
@@ -86,24 +86,24 @@ class Renumbering {
   }
 }
 
-/** What the whole file says of the state in it. */
+/** What a full pass over a backup found. */
 export interface SurveyedBackup {
   readonly input: BackupInput;
   readonly whole: WholeBackup;
-  /** Where the new state stands: at a revision of which nothing before can be asked for. */
+  /** The position of the new state. All earlier revisions count as compacted. */
   readonly meta: StateMeta;
   readonly renumbering: Renumbering;
-  /** Those that the new cluster is to have. */
+  /** The cluster metadata to restore. */
   readonly settings: readonly PlainSetting[];
   /** The number of tokens in the file, whether or not they are restored. */
   readonly tokens: number;
-  /** The lowest cluster level that can read the new state. */
+  /** The lowest cluster version that can read the new state. */
   readonly level: number;
 }
 
 /**
- * Reads and verifies all of it; `onRead` is told of each block. Throws a `BackupFormatError` for the file, and a `StartError`
- * if the clock is behind it.
+ * Reads and verifies the whole backup, and calls `onRead` after each block. Throws `BackupFormatError` for an invalid
+ * file, and `StartError` if the clock is behind the backup.
  */
 export async function surveyBackup(
   input: BackupInput,
@@ -145,7 +145,7 @@ async function readBackupHeader(input: BackupInput): Promise<BackupHeader> {
   return file.header;
 }
 
-/** Makes the snapshot that the log of the new cluster starts after. Durable when it resolves. */
+/** Writes the snapshot that the new cluster's log starts after. Durable when it resolves. */
 export async function restoreAsSnapshot(
   survey: SurveyedBackup,
   configuration: Configuration,
@@ -205,7 +205,7 @@ class RestoredRows implements SnapshotRows {
     return rows;
   }
 
-  /** It has its whole time to live again, from the first leader's term on. */
+  /** A restored lease gets its full time to live, counted from the start of the first leader's term. */
   #rowsOfLease({ leaseId, ttlMs, implicit }: BackupLease): readonly Row[] {
     const { id, keys, bytes } = this.#survey.renumbering.lease(leaseId);
     const key = leaseKey(id);

@@ -1,16 +1,17 @@
 /**
  * @module
- * The bytes of a snapshot file (§7).
+ * The format of a snapshot file (§7).
  *
  * | part | |
  * |---|---|
- * | head | `BALSASNP`; version of the format (4 bytes); length of the header (4); header |
+ * | head | `BALSASNP`; format version (4 bytes); length of the header (4); header |
  * | header | CBOR: `[lastIncludedIndex, lastIncludedTerm, lastIncludedTime, configuration, meta row]` |
- * | blocks | length of the deflated bytes (4), of the inflated ones (4), count of rows (4), sha-256 of the deflated bytes (first 16), the deflated bytes |
- * | trailer | 0 (4); blocks (4); rows (8); sha-256 of head, all heads of blocks and the trailer so far (32) |
+ * | blocks | deflated length (4), inflated length (4), row count (4), sha-256 of the deflated bytes (first 16), the
+ * deflated bytes |
+ * | trailer | 0 (4); blocks (4); rows (8); sha-256 of the head, all block heads and the trailer so far (32) |
  *
- * Inflated, a block is rows: length of key (4), length of value (4), key, value. Each block is verified by
- * itself, by any thread; the sum of their heads in the trailer verifies the whole without a second pass.
+ * An inflated block is a list of rows: key length (4), value length (4), key, value. Any thread can verify a block
+ * alone. The trailer's digest of the block heads then verifies the whole file without a second pass.
  */
 
 import { crc32 } from "node:zlib";
@@ -22,10 +23,10 @@ import { RecordFormatError } from "../../kv/rows/record.ts";
 import type { SnapshotMetadata } from "../../raft/types.ts";
 import type { Row } from "../state/state-storage.ts";
 
-/** What a snapshot stands for, and where the state in it stands. */
+/** A snapshot's Raft metadata, and the position of its state. */
 export interface SnapshotHeader {
   readonly metadata: SnapshotMetadata;
-  /** Of the copy that it was made from. */
+  /** The meta row of the state that the snapshot was taken from. */
   readonly meta: StateMeta;
 }
 
@@ -41,20 +42,20 @@ export interface Totals {
   readonly rows: number;
 }
 
-/** Thrown for bytes that are not a whole, undamaged snapshot of a format that this version knows. */
+/** Thrown for bytes that are not a complete, undamaged snapshot in a supported format. */
 export class SnapshotFormatError extends Error {
   constructor(what: string) {
-    super(`not a whole snapshot: ${what}`);
+    super(`not a valid snapshot: ${what}`);
     this.name = "SnapshotFormatError";
   }
 }
 
 export const fixedHeadBytes = 16;
 export const blockHeadBytes = 28;
-/** After the 4 bytes of 0 that end the blocks. */
+/** The size of the trailer after the 4 zero bytes that end the blocks. */
 export const trailerRestBytes = 44;
 export const blockDigestBytes = 16;
-/** Rows of one block, inflated: it ends with the first that reach this. */
+/** A block ends with the first row that brings its inflated size to this. */
 export const blockBytesTarget: number = 1024 * 1024;
 /** Bounds what a damaged length makes a reader allocate. The largest row is a chunk of history with two values of 8 MiB. */
 const blockBytesMax = 64 * 1024 * 1024;
@@ -62,12 +63,14 @@ const formatVersion = 1;
 const headerBytesMax = 4 * 1024 * 1024;
 const magic = new TextEncoder().encode("BALSASNP");
 
-/** Whether a row goes with a snapshot: all of the state, but not where the copy stands that it was made from. */
+/**
+ * Whether a row belongs in a snapshot. Batch rows and the meta row do not: they describe one node's copy of the state.
+ */
 export function isCarried(rowKey: Uint8Array): boolean {
   return rowKey[0] !== rowPrefixes.batch && rowKey[0] !== rowPrefixes.meta;
 }
 
-/** Head and header. */
+/** Encodes the head, including the header. */
 export function encodeHead({ metadata, meta }: SnapshotHeader): Uint8Array {
   const { lastIncludedIndex, lastIncludedTerm, lastIncludedTime, configuration } = metadata;
   const header = encode([
@@ -103,10 +106,10 @@ export function decodeHeader(header: Uint8Array): SnapshotHeader {
   const parts = decodedArray(header);
   const [index, term, time, configuration, row] = parts;
   if (parts.length !== 5 || !isWhole(index) || !isWhole(term) || !isWhole(time) || !isConfiguration(configuration))
-    throw new SnapshotFormatError("its header is not one");
+    throw new SnapshotFormatError("its header is invalid");
   const meta = metaOf(row);
   if (meta.appliedIndex !== index || meta.appliedTerm !== term)
-    throw new SnapshotFormatError("its header does not say where its state stands");
+    throw new SnapshotFormatError("its header does not match its state's position");
   return {
     metadata: { lastIncludedIndex: index, lastIncludedTerm: term, lastIncludedTime: time, configuration },
     meta,
@@ -123,7 +126,7 @@ export function encodeBlockHead(head: BlockHead): Uint8Array {
   return bytes;
 }
 
-/** Throws `SnapshotFormatError` for a length that no block has. */
+/** Throws `SnapshotFormatError` for an impossible length. */
 export function decodeBlockHead(bytes: Uint8Array): BlockHead {
   const view = new DataView(bytes.buffer, bytes.byteOffset);
   const [deflatedBytes, inflatedBytes] = [view.getUint32(0), view.getUint32(4)];
@@ -146,14 +149,14 @@ export function encodeTotals({ blocks, rows }: Totals): Uint8Array {
   return bytes;
 }
 
-/** Rows one behind the other, as a block has them. The memory can serve the next block. */
+/** Packs rows in the format of a block. Its memory can be reused for the next block. */
 export class PackedRows {
   #memory: Uint8Array<ArrayBuffer>;
   #view: DataView;
   #end = 0;
   #count = 0;
 
-  /** `bytes` of memory to begin with: more is taken when rows need it. */
+  /** `bytes` is the initial capacity, which grows as needed. */
   constructor(bytes: number) {
     this.#memory = new Uint8Array(bytes);
     this.#view = new DataView(this.#memory.buffer);
@@ -167,7 +170,7 @@ export class PackedRows {
     return this.#end;
   }
 
-  /** Theirs until `clear`. */
+  /** A view that is valid until `clear`. */
   get bytes(): Uint8Array<ArrayBuffer> {
     return this.#memory.subarray(0, this.#end);
   }
@@ -220,12 +223,12 @@ function decodedArray(bytes: Uint8Array): readonly unknown[] {
   } catch {
     throw new SnapshotFormatError("its header cannot be decoded");
   }
-  if (!Array.isArray(decoded)) throw new SnapshotFormatError("its header is not one");
+  if (!Array.isArray(decoded)) throw new SnapshotFormatError("its header is invalid");
   return decoded;
 }
 
 function metaOf(row: unknown): StateMeta {
-  if (!isBytes(row)) throw new SnapshotFormatError("its header does not say where its state stands");
+  if (!isBytes(row)) throw new SnapshotFormatError("its header lacks its state's position");
   try {
     return decodeMeta(row, crc32);
   } catch (error) {
@@ -238,7 +241,7 @@ function isWhole(value: unknown): value is number {
   return Number.isSafeInteger(value) && Number(value) >= 0;
 }
 
-/** The shape only: what it says was agreed on by the cluster, and the digest holds it together. */
+/** Checks only the shape: the cluster has committed the contents, and the digest protects them. */
 function isConfiguration(value: unknown): value is SnapshotMetadata["configuration"] {
   if (typeof value !== "object" || value === null) return false;
   const fields: Partial<Record<string, unknown>> = { ...value };

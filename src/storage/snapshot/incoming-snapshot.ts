@@ -1,6 +1,6 @@
 /**
  * @module
- * A snapshot that comes in from a leader, chunk by chunk, in order (Figure 13, InstallSnapshot RPC).
+ * Receives a snapshot from a leader, chunk by chunk, in order (Figure 13, InstallSnapshot RPC).
  */
 
 import { type FileHandle, open } from "node:fs/promises";
@@ -18,7 +18,7 @@ export interface IncomingChunk {
   readonly last: boolean;
 }
 
-/** `offset` is where the next chunk starts. Not accepted: the sender starts again from 0. */
+/** `offset` is where the next chunk starts. After a rejection, the sender starts again from 0. */
 export interface ChunkVerdict {
   readonly offset: number;
   readonly accepted: boolean;
@@ -33,8 +33,8 @@ interface Transfer {
 }
 
 /**
- * At most one at a time. A first chunk that begins like what is under way goes on from there, so that a transfer whose
- * connection broke costs nothing twice; any other takes its place. Chunks are stored one by one.
+ * Holds at most one transfer. A first chunk that matches the current transfer resumes it, so that nothing is sent twice
+ * after a broken connection. Any other first chunk replaces the transfer. Chunks are stored one at a time.
  */
 export class IncomingSnapshot {
   readonly #directory: SnapshotDirectory;
@@ -46,7 +46,7 @@ export class IncomingSnapshot {
     this.#jobs = jobs;
   }
 
-  /** After the last chunk was accepted, the file is verified, durable, and waits under the name of a received one. */
+  /** Once the last chunk is accepted, the file is verified, durable, and named `.received`. */
   async store(chunk: IncomingChunk): Promise<ChunkVerdict> {
     if (chunk.offset === 0) {
       const kept = await this.#keptOf(chunk);
@@ -67,7 +67,7 @@ export class IncomingSnapshot {
     return this.#finish(transfer);
   }
 
-  /** Drops what is under way. */
+  /** Discards the current transfer. */
   async close(): Promise<void> {
     const transfer = this.#transfer;
     this.#transfer = null;
@@ -76,7 +76,10 @@ export class IncomingSnapshot {
     await removeDurably(transfer.path);
   }
 
-  /** How much of this very snapshot is here already; 0 when it has to begin anew. The whole is verified at its end. */
+  /**
+   * How many bytes of this same snapshot are already stored; 0 if it must start again. The complete file is verified at
+   * the end.
+   */
   async #keptOf({ from, snapshot, bytes, last }: IncomingChunk): Promise<number> {
     const transfer = this.#transfer;
     if (transfer === null || last || bytes.length === 0) return 0;

@@ -1,7 +1,7 @@
 /**
  * @module
- * The jobs that jobs.ts runs: compress, checksum and inspect snapshots. Each takes and gives plain data and keeps
- * nothing.
+ * The jobs that jobs.ts runs: compress, checksum and inspect snapshots. They are stateless, and take and return plain
+ * data.
  */
 
 import { createHash } from "node:crypto";
@@ -23,7 +23,7 @@ import {
 } from "./format.ts";
 
 const deflateAside = promisify(deflateRaw);
-/** Memory is taken in such pieces for what comes out. */
+/** The size of zlib's output buffers. */
 const deflatedChunkBytes = 128 * 1024;
 
 export interface DeflatedBlock {
@@ -31,15 +31,15 @@ export interface DeflatedBlock {
   readonly digest: Uint8Array;
 }
 
-/** Either is null: what the file is, or why it is not to be believed. */
+/** Exactly one is set: the header of a valid file, or the reason why the file is invalid. */
 export interface Inspection {
   readonly header: SnapshotHeader | null;
   readonly reason: string | null;
 }
 
 /**
- * `rows` are packed ones. They are deflated in Node's thread pool: a thread with a heap of its own would keep dozens of
- * blocks until it collects its garbage.
+ * Deflates packed rows in Node's thread pool. A worker thread would retain dozens of blocks until its next garbage
+ * collection.
  *
  * Level 1: on base64 text and JSON, level 6 saved half a percent more for 10 to 30 % more time.
  */
@@ -48,7 +48,7 @@ export async function deflateBlock(rows: Uint8Array): Promise<DeflatedBlock> {
   return { deflated, digest: digestOf(deflated) };
 }
 
-/** Verifies the block and gives its packed rows. Throws `SnapshotFormatError`. */
+/** Verifies the block and returns its packed rows. Throws `SnapshotFormatError`. */
 export function inflateBlock({ head, deflated }: { head: BlockHead; deflated: Uint8Array }): Uint8Array {
   if (!isSame(digestOf(deflated), head.digest)) throw new SnapshotFormatError("the checksum of a block is wrong");
   const rows = inflateRawSync(deflated, { maxOutputLength: Math.max(1, head.inflatedBytes) });
@@ -106,7 +106,7 @@ function inspect(file: number): SnapshotHeader {
   const totals = encodeTotals({ blocks, rows });
   const digest = whole.update(totals).digest();
   if (!isSame(totals.subarray(4), rest.subarray(0, 12)) || !isSame(digest, rest.subarray(12)))
-    throw new SnapshotFormatError("the checksum of the whole is wrong");
+    throw new SnapshotFormatError("the checksum of the file is wrong");
   if (readSync(file, new Uint8Array(1), 0, 1, offset) !== 0) throw new SnapshotFormatError("bytes follow its end");
   return decodeHeader(header);
 }

@@ -1,7 +1,6 @@
 /**
  * @module
- * Where the jobs of job.ts run: in a pool of threads, or, for tests, where they are called. Deflating is asynchronous by
- * itself.
+ * Runs the jobs of job.ts in a thread pool or, for tests, inline. Deflating needs neither: zlib is asynchronous.
  */
 
 import { fileURLToPath } from "node:url";
@@ -15,20 +14,20 @@ export interface SnapshotJobs {
   deflateBlock(rows: Uint8Array): Promise<DeflatedBlock>;
   inflateBlock(head: BlockHead, deflated: Uint8Array): Promise<Uint8Array>;
   inspectSnapshot(path: string): Promise<Inspection>;
-  /** What is wrong with a table of LevelDB; null when it is whole. */
+  /** Describes the damage in a LevelDB table; null if it is intact. */
   inspectTable(path: string): Promise<string | null>;
   close(): Promise<void>;
 }
 
-/** Blocks that may be deflated at a time. More would be no faster: to read their rows takes longer. */
+/** How many blocks may be deflated at a time. More would be no faster, because reading their rows takes longer. */
 export const blocksInFlightMax = 2;
 
-/** Starts its threads with the first job but deflating, and ends them some seconds after the last. */
+/** Starts its threads with the first job other than deflating, and stops them a few seconds after the last. */
 export class PoolJobs implements SnapshotJobs {
   readonly #entry: string;
   #pool: Piscina | null = null;
 
-  /** `entry` is the file that its threads start from: a URL. */
+  /** `entry` is the URL of the threads' entry file. */
   constructor(entry: string) {
     this.#entry = fileURLToPath(entry);
   }
@@ -47,7 +46,7 @@ export class PoolJobs implements SnapshotJobs {
     return this.#running().run(path, { name: "inspectTable" });
   }
 
-  /** Rejects what its threads still run. */
+  /** Rejects the jobs that are still running. */
   async close(): Promise<void> {
     await this.#pool?.destroy();
     this.#pool = null;
@@ -59,7 +58,8 @@ export class PoolJobs implements SnapshotJobs {
       minThreads: 0,
       maxThreads: 2,
       idleTimeout: 5_000,
-      // No `maxQueue`: a start asks for all tables of the state at once. Only paths wait here, since blocks come one by one.
+      // No `maxQueue`: startup submits all tables of the state at once. Only paths queue up, since blocks come one by
+      // one.
       recordTiming: false,
       atomics: "disabled",
     });
@@ -67,7 +67,7 @@ export class PoolJobs implements SnapshotJobs {
   }
 }
 
-/** Runs each job but deflating at once, on the calling thread. */
+/** Runs each job except deflating synchronously, on the calling thread. */
 export const inlineJobs: SnapshotJobs = {
   deflateBlock,
   inflateBlock: async (head, deflated) => inflateBlock({ head, deflated }),

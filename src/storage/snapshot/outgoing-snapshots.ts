@@ -17,7 +17,7 @@ export interface ChunkRequest {
   readonly bytesMax: number;
 }
 
-/** What is known of one file. */
+/** The transfer state of one snapshot file. */
 interface SentFile {
   readonly path: string;
   /** The followers that were sent its last chunk since they last started it. */

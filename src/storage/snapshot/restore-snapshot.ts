@@ -1,6 +1,6 @@
 /**
  * @module
- * Making the rows of a state from a snapshot file: what installing it and rebuilding from it have in common.
+ * Writes the rows of a snapshot file into a state, to install the snapshot or to rebuild from it.
  */
 
 import { type FileHandle, open } from "node:fs/promises";
@@ -21,14 +21,14 @@ import {
 } from "./format.ts";
 import type { SnapshotJobs } from "./jobs.ts";
 
-/** Takes the rows durably, block by block, each all or not at all. */
+/** Writes the rows of one block atomically and durably. */
 export type WriteRestored = (rows: readonly RowChange[]) => Promise<void>;
 
 /**
- * Writes the snapshot's rows into an empty state, last of all where it stands. Each block is a batch with a numbered row:
- * LevelDB drops damaged writes without a word, and only the hole in the numbers tells.
+ * Writes the snapshot's rows into an empty state, and the meta row last. Each block is a batch with a numbered row:
+ * LevelDB silently drops damaged writes, and only a gap in the numbers reveals that.
  *
- * The file must have been inspected. Gives the state's meta, and the snapshot's.
+ * The file must have been inspected. Returns the state's meta and the snapshot's header.
  */
 export async function restoreSnapshot(
   path: string,
@@ -55,7 +55,7 @@ export async function restoreSnapshot(
     }
     const meta: StateMeta = { ...header.meta, batch: Math.max(blocks, 1) };
     const last: RowChange[] = [{ key: metaKey, value: encodeMeta(meta, crc32) }];
-    // The last block's number must not be written again: that would close the hole of a block that is lost.
+    // Do not write the last block's number again: that would hide the loss of that block.
     if (blocks === 0) addNumberedRow(last, 1, appliedIndex, crc32);
     await write(last);
     return { meta, header };

@@ -1,12 +1,12 @@
 /**
  * @module
- * The directory of snapshot files, whole and durable once they have their name.
+ * The directory of snapshot files. A file is complete and durable once it has one of these names:
  *
  *     <index>-<term>.snap      the node's own, or one that log and state have installed
- *     <index>-<term>.received  came from a leader; whether it will be installed is not known yet
+ *     <index>-<term>.received  sent by a leader, and not installed yet; it may never be
  *
- * So a state that is rebuilt from a `.snap` never runs ahead of the log. The node's own snapshots are made of entries that
- * are durable in the log. A received one gets this name only once the log starts after it.
+ * So a state that is rebuilt from a `.snap` is never ahead of the log. The node's own snapshots cover only entries that
+ * are durable in the log. A received one becomes a `.snap` only once the log starts after it.
  */
 
 import { type FileHandle, open, readdir, stat } from "node:fs/promises";
@@ -19,7 +19,7 @@ import type { SnapshotJobs } from "./jobs.ts";
 
 export interface ReadChunk {
   readonly bytes: Uint8Array;
-  /** Whether the file ends with it. */
+  /** Whether this is the file's last chunk. */
   readonly last: boolean;
 }
 
@@ -27,18 +27,18 @@ const filePattern = /^(\d{1,16})-(\d{1,16})\.snap$/;
 const receivedPattern = /^(\d{1,16})-(\d{1,16})\.received$/;
 const leftoverPattern = /^(making|incoming)-|\.tmp$/;
 const filesKept = 2;
-/** The core asks for the one that came last, or for none: more than one only wait for a commit to overtake them. */
+/** The core installs the latest one or none. Older ones only wait for the commit index to pass them. */
 const receivedFilesKept = 4;
 
 export class SnapshotDirectory {
   readonly path: string;
-  /** The one that the log names, as far as is known: it stays however many newer ones there are. */
+  /** The snapshot that the log records, as far as known. It is retained however many newer ones exist. */
   #recorded: EntryId | null = null;
-  /** The node's own newest one of this process: its record is asked of the log as soon as it has its name. */
+  /** The newest snapshot that this process has taken. The log is told to record it as soon as it has its final name. */
   #adopted: EntryId | null = null;
-  /** What an earlier process received; the log may start after one of them. */
+  /** Snapshots that an earlier process received. The log may start after one of them. */
   #leftByEarlier: readonly EntryId[];
-  /** What this process received and has not installed, in order of arrival. */
+  /** Snapshots that this process has received and not installed, in order of arrival. */
   #arrived: readonly EntryId[] = [];
 
   private constructor(path: string, leftByEarlier: readonly EntryId[]) {
@@ -46,7 +46,7 @@ export class SnapshotDirectory {
     this.#leftByEarlier = leftByEarlier;
   }
 
-  /** Makes it when it is missing, and removes what was not finished. */
+  /** Creates the directory if it is missing, and removes unfinished files. */
   static async open(path: string): Promise<SnapshotDirectory> {
     await makeDirectoryDurably(path);
     for (const name of await readdir(path)) if (leftoverPattern.test(name)) await removeDurably(join(path, name));
@@ -62,7 +62,7 @@ export class SnapshotDirectory {
     return join(this.path, `${id.index}-${id.term}.snap`);
   }
 
-  /** For a file of this node's own that is not finished. */
+  /** The temporary path of a snapshot that this node is writing. */
   makingPath(id: EntryId): string {
     return join(this.path, `making-${id.index}-${id.term}`);
   }
@@ -75,7 +75,7 @@ export class SnapshotDirectory {
     return join(this.path, `incoming-${id.index}-${id.term}`);
   }
 
-  /** The newest file that verifies and is accepted, and those that do not verify, by name. */
+  /** The newest file that verifies and passes `accepts`, and a description of each newer file that does not verify. */
   async newestValid(
     jobs: SnapshotJobs,
     accepts: (metadata: SnapshotMetadata) => boolean = () => true,
@@ -90,8 +90,8 @@ export class SnapshotDirectory {
   }
 
   /**
-   * Gives the node's own finished, synced file its name, then lets go of all but the newest two and the one that
-   * the log names. Durable when it resolves.
+   * Renames the node's own finished, synced snapshot to its final name. Then removes all snapshots except the newest
+   * two and the one that the log records. Durable when it resolves.
    */
   async adopt(temporary: string, id: EntryId): Promise<void> {
     await renameDurably(temporary, this.pathOf(id));
@@ -100,7 +100,7 @@ export class SnapshotDirectory {
     await this.#removeOvertaken(id);
   }
 
-  /** Gives a file that came from a leader, verified and synced, the name under which it waits. Durable when it resolves. */
+  /** Renames a verified, synced snapshot from a leader to its `.received` name. Durable when it resolves. */
   async receive(temporary: string, id: EntryId): Promise<void> {
     await renameDurably(temporary, this.receivedPath(id));
     const isOther = (known: EntryId): boolean => !isSame(known, id);
@@ -110,7 +110,10 @@ export class SnapshotDirectory {
     for (const old of arrived.slice(0, -receivedFilesKept)) await removeDurably(this.receivedPath(old));
   }
 
-  /** The log starts after it: if it was received, it counts from here on. Its path; durable when it resolves. */
+  /**
+   * Call it once the log starts after `id`: a `.received` file becomes a `.snap`. Returns its path. Durable when it
+   * resolves.
+   */
   async takeOn(id: EntryId): Promise<string> {
     const received = await listFiles(this.path, receivedPattern);
     if (received.some((known) => isSame(known, id))) await renameDurably(this.receivedPath(id), this.pathOf(id));
@@ -122,7 +125,10 @@ export class SnapshotDirectory {
     return this.pathOf(id);
   }
 
-  /** At the start: the log names this one, or none, so what an earlier process received is not asked for any more. */
+  /**
+   * Called at startup with the snapshot that the log records, if any. Removes the ones that an earlier process
+   * received: none is needed now.
+   */
   async keepRecorded(id: EntryId | null): Promise<void> {
     this.#recorded = this.#recorded ?? id;
     const stale = this.#leftByEarlier;
@@ -130,7 +136,7 @@ export class SnapshotDirectory {
     for (const old of stale) await removeDurably(this.receivedPath(old));
   }
 
-  /** The state has reached `id`: the core installs nothing at or below it any more. */
+  /** Removes old snapshots. The state has reached `id`, so the core installs nothing at or below it. */
   async #removeOvertaken(id: EntryId): Promise<void> {
     for (const old of (await this.list()).slice(filesKept)) {
       if (this.#recorded === null || !isSame(old, this.#recorded)) await removeDurably(this.pathOf(old));
@@ -145,7 +151,7 @@ export class SnapshotDirectory {
     return (await stat(this.pathOf(id))).size;
   }
 
-  /** Null when there is no such file any more, or nothing at that offset. */
+  /** Null if the file is gone, or has no bytes at that offset. */
   async readChunk(id: EntryId, offset: number, bytesMax: number): Promise<ReadChunk | null> {
     const path = this.pathOf(id);
     let file: FileHandle;

@@ -17,7 +17,7 @@ export interface StartPosition {
 
 const epochMs = Date.UTC(2026, 0, 1);
 const writesPerMs = 50;
-/** Earlier releases added a hundredth of these at each restore. */
+/** Earlier releases added a hundredth of these values at each restore. */
 const atEpoch: StartPosition = { revision: 100_000_000_000_000, index: 1_000_000_000_000 };
 /**
  * A lease id is 128 times a log index, and must stay below 2^53. A cluster that starts at this time has 6 * 10^12 entries
@@ -31,7 +31,7 @@ export function startPositionAt(nowMs: number): StartPosition {
   return { revision: atEpoch.revision + writes, index: atEpoch.index + writes };
 }
 
-/** Throws a StartError that names the clock unless it gives a position above the backup's. */
+/** Throws a StartError that shows the clock's time, unless that time yields a position above the backup's. */
 export function requireClockAbove(backup: Pick<BackupHeader, "revision" | "appliedIndex">, nowMs: number): void {
   const clock = `a new cluster takes its first revision from this machine's clock, which shows ${timeText(nowMs)}`;
   if (nowMs < epochMs || nowMs >= endMs) throw new StartError(`${clock}. Set the clock: it must be in 2026 to 2065`);

@@ -1,6 +1,6 @@
 /**
  * @module
- * Making a snapshot file from a consistent view of the state, while the state goes on changing (§7).
+ * Writes a snapshot file from a consistent view of the state, while the state keeps changing (§7).
  */
 
 import { createHash } from "node:crypto";
@@ -20,7 +20,7 @@ import {
 import type { DeflatedBlock } from "./job.ts";
 import { blocksInFlightMax, type SnapshotJobs } from "./jobs.ts";
 
-/** Where the rows come from, in any order. */
+/** The source of the rows, in any order. */
 export type SnapshotRows = Pick<StateSnapshot, "next">;
 
 /** A block that is being deflated. */
@@ -29,13 +29,13 @@ interface PendingBlock {
   readonly deflating: Promise<DeflatedBlock>;
 }
 
-/** With room for the last row of most blocks. */
+/** Includes extra capacity for the row that completes a block. */
 const blockMemoryBytes = blockBytesTarget + 64 * 1024;
 
 /**
- * Writes and syncs the file; its name is the caller's to make durable. Gives its bytes.
+ * Writes and syncs the file, and returns its size. The caller must make its name durable.
  *
- * The rows that number batches stay out: they count this copy's writes. `isStopped` is asked between blocks.
+ * Batch rows are left out, because they count this node's own writes. `isStopped` is checked between reads.
  */
 export async function writeSnapshot(
   path: string,
@@ -62,10 +62,10 @@ export async function writeSnapshot(
   }
 }
 
-/** The store is stopping: the file that was begun is worth nothing. */
+/** Thrown when the store stops during a snapshot. The partial file is useless. */
 export class SnapshotStoppedError extends Error {
   constructor() {
-    super("the snapshot was given up: the store stops");
+    super("the snapshot was aborted: the store is stopping");
     this.name = "SnapshotStoppedError";
   }
 }
@@ -80,7 +80,7 @@ async function writeBlocks(
   let block = new PackedRows(blockMemoryBytes);
   const deflate = (): void => {
     const deflating = jobs.deflateBlock(block.bytes);
-    // It is awaited only once later blocks have been read. A rejection that nothing handles until then ends the thread.
+    // It is awaited only after later blocks have been read. An unhandled rejection before then would stop the thread.
     deflating.catch(() => undefined);
     pending.push({ rows: block, deflating });
   };
@@ -101,7 +101,7 @@ async function writeBlocks(
     if (block.count > 0) deflate();
     while (pending.length > 0) await writer.writeBlock(pending.shift());
   } finally {
-    // What is still being deflated when something failed settles unheard.
+    // After a failure, wait for the remaining blocks and ignore their results.
     await Promise.allSettled(pending.map(({ deflating }) => deflating));
   }
 }
@@ -123,7 +123,7 @@ class SnapshotWriter {
     await this.#write(head);
   }
 
-  /** Gives the block's memory, empty. */
+  /** Returns the block's cleared buffer for reuse. */
   async writeBlock(block: PendingBlock | undefined): Promise<PackedRows | undefined> {
     if (block === undefined) return undefined;
     const { rows } = block;

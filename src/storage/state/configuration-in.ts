@@ -1,6 +1,6 @@
 /**
  * @module
- * The members, as a state has them applied.
+ * Reads the applied configuration from a state.
  */
 
 import { crc32 } from "node:zlib";
@@ -10,7 +10,7 @@ import { configurationKey } from "../../kv/rows/keys.ts";
 import type { RowReader } from "../../kv/rows/row.ts";
 import type { Configuration } from "../../raft/types.ts";
 
-/** Null before the first change of members. */
+/** Null before the first membership change. */
 export function configurationIn(rows: Pick<RowReader, "get">): Configuration | null {
   const row = rows.get(configurationKey);
   return row === undefined ? null : (decode(configurationOf(row, crc32)) as Configuration);

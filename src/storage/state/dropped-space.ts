@@ -1,46 +1,55 @@
 /**
  * @module
- * Gives back the space of rows that were dropped. LevelDB keeps a deleted row in its tables until it merges them, and it
- * merges only as more is written. So a store at rest would keep dropped rows for ever.
+ * Reclaims the disk space of dropped rows. LevelDB keeps a deleted row until it merges (compacts) the row's table, and
+ * only new writes trigger merges. So an idle store would keep dropped rows forever.
  *
- * LevelDB merges a range in small steps, and writes a full write buffer between them. But it has one thread for this in the
- * whole process, the log's merges included, and its own merges wait behind. So a range is merged in pieces, and none while
- * so much is written that LevelDB merges anyway.
+ * LevelDB merges a range in small steps, and flushes a full write buffer between them. But it has one thread for merges
+ * in the whole process, and its automatic merges wait behind a manual one. So a range is merged in pieces, and not at
+ * all while enough is written that LevelDB merges anyway.
  */
 
 import { afterRevision, compareBytes, historyKey, rangeOf, rowPrefixes } from "../../kv/rows/keys.ts";
 import type { StateStorage } from "./state-storage.ts";
 
-/** Rows in files, and what is to be known of these. */
+/** A row storage whose disk usage can be measured and reclaimed. */
 export interface SpacedRows extends Pick<StateStorage, "write"> {
-  /** Of all rows written on this handle. */
+  /** The total size of all rows written through this handle. */
   readonly writtenBytes: number;
-  /** Roughly what rows with keys in [from, to) take in files, deleted ones included; what is still in memory is not counted. */
+  /**
+   * The approximate size on disk of the rows in [from, to), including deleted ones. Rows that are still in memory do
+   * not count.
+   */
   filedBytes(from: Uint8Array, to: Uint8Array): Promise<number>;
-  /** Merges the files that have keys in [from, to), so that what was deleted leaves them, unless an open snapshot still shows it. */
+  /**
+   * Merges the tables with keys in [from, to). That removes deleted rows, unless an open LevelDB snapshot still sees
+   * them.
+   */
   reclaim(from: Uint8Array, to: Uint8Array): Promise<void>;
 }
 
 export interface SpaceBounds {
-  /** Less than that is left where it is. */
+  /** Smaller amounts are not reclaimed. */
   readonly bytesMin: number;
-  /** What is merged at once, in bytes of files. */
+  /** The most bytes on disk that one step merges. */
   readonly stepBytesMax: number;
-  /** When more was written since the last step, LevelDB merges by itself. */
+  /** If this much was written since the last step, the step is skipped: LevelDB merges by itself. */
   readonly busyBytesMin: number;
 }
 
-/** A step of 32 MiB took 190 ms at most; a synced write of the log beside it 5 ms, a batch of the state 24 ms. */
+/** A step of 32 MiB took at most 190 ms. Meanwhile a synced log write took at most 5 ms, and a state batch 24 ms. */
 export const spaceBounds: SpaceBounds = {
   bytesMin: 16 * 1024 * 1024,
   stepBytesMax: 32 * 1024 * 1024,
   busyBytesMin: 16 * 1024 * 1024,
 };
 
-/** Where rows are larger than a step, or all in one place, a piece is larger, or the next one smaller. */
+/**
+ * Bounds the bisection of a range. If rows are larger than a step, or their keys are very close, a piece may miss its
+ * target size.
+ */
 const halvingsMax = 64;
 
-/** `later`: there is something to do, and this is not the time for it. */
+/** `later`: work remains, but cannot be done now. */
 export type SpaceStep = "done" | "more" | "later";
 
 interface Range {
@@ -52,9 +61,9 @@ export class DroppedSpace {
   readonly #rows: SpacedRows;
   readonly #bounds: SpaceBounds;
   #historyFrom: number;
-  /** Of keys whose rows were dropped since all current rows were merged last, as long as this process knows. */
+  /** The size of the keys whose rows were dropped since this process last merged the current rows. */
   #deletedBytes = 0;
-  /** While current rows are being merged: those below are done. */
+  /** While the current rows are being merged: the key up to which that is done. */
   #mergedTo: Uint8Array | null = null;
   #writtenBytes: number;
 
@@ -65,7 +74,7 @@ export class DroppedSpace {
     this.#writtenBytes = rows.writtenBytes;
   }
 
-  /** `deletedBytes`: what those keys held whose rows are dropped together with this history. */
+  /** `deletedBytes` is the size of the deleted keys whose rows were dropped together with this history. */
   onDropped(historyFrom: number, deletedBytes: number): void {
     this.#historyFrom = historyFrom;
     this.#deletedBytes += deletedBytes;
@@ -80,15 +89,15 @@ export class DroppedSpace {
     return history === "done" ? this.#stepOfCurrent() : history;
   }
 
-  /** All chunks below `historyFrom` are dropped, so what lies there in files is nothing but dropped rows. */
+  /** All chunks below `historyFrom` are dropped, so that range holds only garbage on disk. */
   async #stepOfHistory(): Promise<SpaceStep> {
     const { from } = rangeOf(rowPrefixes.history);
     const to = historyKey({ revision: this.#historyFrom, ordinal: 0 });
     if ((await this.#rows.filedBytes(from, to)) < this.#bounds.bytesMin) return "done";
     const piece = await this.#pieceOf({ from, to });
     if (await this.#reclaimMost(piece)) return "more";
-    // These were merged already while a snapshot or a listing still showed them. LevelDB merges its last level only with
-    // what lies above, so something has to: deletions of nothing, at both ends.
+    // These rows were merged earlier, while a snapshot or a listing still saw them. LevelDB merges its last level only
+    // together with overlapping data above it. So create some: delete a nonexistent key at each end.
     const last = piece.to === to ? historyKey(afterRevision(this.#historyFrom - 1)) : piece.to;
     await this.#rows.write([
       { key: piece.from, value: null },
@@ -97,14 +106,16 @@ export class DroppedSpace {
     return (await this.#reclaimMost(piece)) ? "more" : "later";
   }
 
-  /** Gives whether less than half of it is left. */
+  /** Merges the range, and returns whether less than half of it remains. */
   async #reclaimMost({ from, to }: Range): Promise<boolean> {
     const before = await this.#rows.filedBytes(from, to);
     await this.#rows.reclaim(from, to);
     return (await this.#rows.filedBytes(from, to)) < before / 2;
   }
 
-  /** Live rows among the dropped ones have to be written anew: done only where that is the lesser part. */
+  /**
+   * Merging rewrites the live rows among the dropped ones, so it starts only if at least half of the bytes are dropped.
+   */
   async #stepOfCurrent(): Promise<SpaceStep> {
     const { from, to } = rangeOf(rowPrefixes.current);
     if (this.#mergedTo === null) {
@@ -118,7 +129,7 @@ export class DroppedSpace {
     return this.#mergedTo === null ? "done" : "more";
   }
 
-  /** The beginning of a range, about as much of it as may be merged at once. */
+  /** A prefix of the range that is about one step in size. */
   async #pieceOf(range: Range): Promise<Range> {
     const { stepBytesMax } = this.#bounds;
     const bytesUpTo = (to: Uint8Array): Promise<number> => this.#rows.filedBytes(range.from, to);
@@ -136,10 +147,10 @@ export class DroppedSpace {
   }
 }
 
-/** Bytes of keys that are taken for digits at once. */
+/** How many key bytes are read as one number. */
 const digits = 6;
 
-/** A key about half-way from one to the other, as if bytes were digits; null when they are too close for that. */
+/** A key about halfway between the two, with bytes read as base-256 digits; null if they are too close. */
 export function between(low: Uint8Array, high: Uint8Array): Uint8Array | null {
   let shared = 0;
   while (shared < high.length && (low[shared] ?? 0) === high[shared]) shared++;

@@ -1,10 +1,10 @@
 /**
  * @module
- * Generations of the state: one directory each, `state/<number>/`, and one synced file, `state/CURRENT`, that
- * names the valid one (docs/architecture/storage.md).
+ * Generations of the state. Each has a directory, `state/<number>/`, and the synced file `state/CURRENT` names the
+ * valid one (docs/architecture/storage.md).
  *
- * A crash at any step leaves exactly one: a generation counts only once CURRENT names it, and CURRENT is
- * replaced by renaming. What it does not name is removed when the state is opened.
+ * A crash at any step leaves exactly one valid generation, because CURRENT is replaced by an atomic rename. All others
+ * are removed when the state is opened.
  */
 
 import { readdir, realpath } from "node:fs/promises";
@@ -24,7 +24,7 @@ export async function readCurrentGeneration(stateDirectory: string): Promise<num
   return number !== undefined && currentText(Number(number)) === text ? Number(number) : null;
 }
 
-/** From here on the generation is the valid one. Its rows must be durable already. Durable when it resolves. */
+/** Makes the generation the valid one. Its rows must already be durable. Durable when it resolves. */
 export async function writeCurrentGeneration(stateDirectory: string, generation: number): Promise<void> {
   await writeFileDurably(join(stateDirectory, currentName), new TextEncoder().encode(currentText(generation)));
 }
@@ -38,7 +38,10 @@ export async function listGenerations(stateDirectory: string): Promise<number[]>
     .sort((one, other) => one - other);
 }
 
-/** An empty directory for the next generation, above all that ever had one here; its real path. */
+/**
+ * Creates an empty directory for the next generation, numbered above all earlier ones. Returns its number and real
+ * path.
+ */
 export async function makeGeneration(stateDirectory: string): Promise<{ generation: number; path: string }> {
   const taken = await listGenerations(stateDirectory);
   const current = (await readCurrentGeneration(stateDirectory)) ?? 0;
@@ -47,7 +50,7 @@ export async function makeGeneration(stateDirectory: string): Promise<{ generati
   return { generation, path: await realpath(generationPath(stateDirectory, generation)) };
 }
 
-/** Removes every generation but `kept`. Nobody may hold one of them open. */
+/** Removes every generation except `retained`. None of them may be open. */
 export async function removeOtherGenerations(stateDirectory: string, kept: number): Promise<void> {
   for (const generation of await listGenerations(stateDirectory))
     if (generation !== kept) await removeDurably(generationPath(stateDirectory, generation));
@@ -73,18 +76,18 @@ export interface StateDatabaseOptions {
 }
 
 /**
- * For every handle on a generation of the state, in any thread. LevelDB takes buffer and cache of the first
- * one that opens a path, which is main's.
+ * The options of every handle on a generation of the state, in any thread. The buffer and cache sizes come from the
+ * first handle that opens a path, which is the main thread's.
  */
 export const stateDatabaseOptions: StateDatabaseOptions = {
   keyEncoding: "view",
   valueEncoding: "view",
   multithreading: true,
-  // A full buffer is synced as one table, and the syncs of the log wait behind it. The numbered rows have to cover two
+  // A full buffer is synced as one table, and the log's syncs wait behind it. The numbered batch rows must cover two
   // buffers (src/kv/rows/meta.ts).
   writeBufferSize: 8 * 1024 * 1024,
   cacheSize: 16 * 1024 * 1024,
   compression: false,
-  // Compaction writes each block by a system call of its own. Tables are mapped, so a read touches only a part of one.
+  // Compaction makes one system call per block. Tables are memory-mapped, so a read touches only part of a block.
   blockSize: 64 * 1024,
 };

@@ -1,6 +1,6 @@
 /**
  * @module
- * The rows of one moment in LevelDB: a snapshot of it, and iterators on that snapshot.
+ * A row view on LevelDB: a LevelDB snapshot, and iterators on it.
  */
 
 import { StorageError } from "../../base/errors/balsa-error.ts";
@@ -15,7 +15,7 @@ interface RowIterator {
   close(): Promise<void>;
 }
 
-/** What LevelDB says once the database was closed, and with it all that was open on it. */
+/** LevelDB's error codes after the database was closed, which also closes its snapshots and iterators. */
 const closedCodes: ReadonlySet<string> = new Set([
   "LEVEL_DATABASE_NOT_OPEN",
   "LEVEL_ITERATOR_NOT_OPEN",

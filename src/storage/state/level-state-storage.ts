@@ -2,9 +2,9 @@
  * @module
  * The state's rows in LevelDB.
  *
- * Rows go through a chained batch: 1.5 µs of the thread a row, where `batch(array)` takes 5 to 7. But a chained batch
- * keeps a copy of its rows until the garbage collector finds it, which sees a small object and is in no hurry. So large
- * rows go through an array, whose copy is freed as soon as it is written.
+ * Rows are written with a chained batch, which takes 1.5 µs per row, against 5 to 7 for `batch(array)`. But a chained
+ * batch keeps a native copy of its rows until it is garbage collected, and the collector sees only a small object. So
+ * large rows are written as an array, whose copy is freed right after the write.
  */
 
 import { setImmediate } from "node:timers/promises";
@@ -20,13 +20,13 @@ import { type Row, type RowRange, type StateSnapshot, type StateStorage, snapsho
 export type StateDatabase = Level<Uint8Array, Uint8Array>;
 
 const rowsAtOnce = 1000;
-/** Of a large batch, before the thread serves others. */
+/** How many rows of a large batch are processed before the thread yields. */
 const rowsPerStep = 8192;
 const readAheadBytes = 1024 * 1024;
-/** Of a row, on average, from which on a batch is written as an array. */
+/** The average row size from which a batch is written as an array. */
 const largeRowBytes = 4096;
 
-/** `path` is a real path whose keeper main has opened, and stays open longer than this handle. */
+/** `path` is a real path. The main thread must hold a handle on it that outlives this one. */
 export async function openStateDatabase(path: string): Promise<StateDatabase> {
   const database: StateDatabase = new LatchedLevel(path, { ...stateDatabaseOptions });
   await failing(`cannot open the state in ${path}`, () => database.open());
@@ -34,8 +34,8 @@ export async function openStateDatabase(path: string): Promise<StateDatabase> {
 }
 
 /**
- * The types of `level` leave out what browsers lack; on Node it is a ClassicLevel. It takes a key that is no Buffer for
- * an empty one here, and an empty one for no bound.
+ * Methods of ClassicLevel that the types of `level` omit, because browsers lack them. They treat a key that is not a
+ * Buffer as empty, and an empty key as no bound.
  */
 interface FiledDatabase {
   approximateSize(from: Buffer, to: Buffer): Promise<number>;
@@ -45,10 +45,10 @@ interface FiledDatabase {
 export class LevelStateStorage implements StateStorage, SpacedRows {
   readonly #database: StateDatabase;
   #writtenBytes = 0;
-  /** Once a write was rejected, nothing is written on this handle any more. */
+  /** Set after a failed write: this handle then writes nothing more. */
   #failed = false;
 
-  /** `database` is open, and closed with this. */
+  /** `database` must be open. `close` closes it. */
   constructor(database: StateDatabase) {
     this.#database = database;
   }
@@ -70,7 +70,7 @@ export class LevelStateStorage implements StateStorage, SpacedRows {
     return this.#write(rows, false);
   }
 
-  /** As `write`, and outlives the machine when it resolves. */
+  /** Like `write`, but survives a power loss once it resolves. */
   writeSynced(rows: RowChanges): Promise<void> {
     return this.#write(rows, true);
   }
@@ -78,7 +78,7 @@ export class LevelStateStorage implements StateStorage, SpacedRows {
   async read({ from, to, rowsMax, bytesMax, order = "asc" }: RowRange): Promise<readonly Row[]> {
     return failing(`cannot read the state in ${this.#database.location}`, async () => {
       const reverse = order === "desc";
-      // Ends what is read at once, too: rows may be large.
+      // Also limits each native read, because rows may be large.
       const highWaterMarkBytes = Math.min(bytesMax, readAheadBytes);
       const iterator = this.#database.iterator({ gte: from, lt: to, reverse, highWaterMarkBytes });
       try {
@@ -156,7 +156,7 @@ export class LevelStateStorage implements StateStorage, SpacedRows {
 
   async #write(rows: RowChanges, sync: boolean): Promise<void> {
     if (this.#failed) throw new StorageError("a write of the state has failed before: nothing is written after it");
-    // A small batch is with LevelDB when this returns.
+    // A small batch is passed to LevelDB before the first `await`.
     const write = hasLargeRows(rows)
       ? this.#arrayOf(rows)
       : rows.length <= rowsPerStep
@@ -204,7 +204,7 @@ export class LevelStateStorage implements StateStorage, SpacedRows {
 
 type WriteBatch = (sync: boolean) => Promise<void>;
 
-/** No command writes so many rows that are large. */
+/** A batch with very many rows is not measured: no command writes that many large rows. */
 function hasLargeRows(rows: RowChanges): boolean {
   return rows.length < rowsPerStep && bytesOf(rows) >= rows.length * largeRowBytes;
 }

@@ -27,12 +27,12 @@ import { RedoFile } from "./redo-file.ts";
 import type { RowMoment } from "./state-storage.ts";
 import { verifiedNow } from "./verify/verified.ts";
 
-/** What the view needs of the board (src/actors/runtime/shared-counters.ts is one). */
+/** The shared counters that every view reads. */
 export interface RevisionCells {
   get(cell: "revisionApplied" | "compactedRevision"): number;
 }
 
-/** And what a view on LevelDB needs. */
+/** The shared counters that a view on LevelDB reads. */
 export interface StateCells {
   get(cell: "revisionApplied" | "compactedRevision" | "pendingBatch"): number;
 }
@@ -55,7 +55,7 @@ export class RowStateView implements StateView {
     this.#cells = cells;
     this.#close = close;
     this.#openMoment = openMoment;
-    // A generation made from a snapshot is ahead of the board until it is entered.
+    // A generation built from a snapshot is ahead of the shared counters until the store switches to it.
     const meta = this.#get(metaKey);
     if (meta !== undefined) this.#floor = verifiedNow(() => decodeMeta(meta, crc32)).revision;
   }
@@ -101,7 +101,7 @@ function keyRead(revision: number, record: CurrentRecord): KeyRead {
   return { revision, record: record.kind === "value" ? record : undefined };
 }
 
-/** A view on the generation in `path`, a real path whose keeper main holds. */
+/** A view on the generation at the real path `path`. The main thread must hold a handle on it. */
 export class LevelStateView extends RowStateView {
   private constructor(database: StateDatabase, redo: RedoFile, cells: StateCells) {
     const rows = new PendingRows(

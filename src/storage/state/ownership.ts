@@ -32,8 +32,8 @@ export async function writeClusterId(generationPath: string, clusterId: string):
 }
 
 /**
- * Whether the members include this directory. They do not in another cluster, but also not before this node joined or after
- * its removal. A member that version 0.1 added may have no incarnation: then its id has to do.
+ * Whether the members include this directory. They do not in another cluster, nor before this node joined or after its
+ * removal. A member that version 0.1 added may have no incarnation: then its id is enough.
  */
 export function listsOwner({ members }: Configuration, { nodeId, incarnation }: NodeIdentity): boolean {
   if (Object.keys(members).length === 0) return true;

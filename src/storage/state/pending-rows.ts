@@ -1,10 +1,10 @@
 /**
  * @module
- * The rows as a reader has to see them: those in LevelDB, and over them the batch that is applied and still on its way
- * there (docs/architecture/storage.md, "The redo file").
+ * The rows as readers must see them: LevelDB, overlaid with the pending batch, which is applied but may not be in
+ * LevelDB yet (docs/architecture/storage.md, "The redo file").
  *
- * The pending batch is looked for first. If there is none, LevelDB has all that the board had shown by then. If there is
- * one, LevelDB has at least the batch before it.
+ * The pending batch is checked first. If there is none, LevelDB has everything that the shared counters had published
+ * by then. If there is one, LevelDB has at least the batch before it.
  */
 
 import { crc32 } from "node:zlib";
@@ -23,7 +23,7 @@ export interface ReadableRows extends RowReader {
 }
 
 export interface PendingSource {
-  /** The number of the pending batch, as the board shows it; 0 for none. */
+  /** The number of the pending batch, from the shared counters; 0 for none. */
   number(): number;
   load(): RedoBatch | null;
 }
@@ -52,7 +52,7 @@ export class PendingRows implements ReadableRows {
   moment(): RowMoment {
     const pending = this.#pending();
     const written = this.#written.moment();
-    // It may have arrived meanwhile, and later batches too.
+    // The batch may have reached LevelDB meanwhile, and later batches too.
     if (pending === null || lastBatchIn(written) >= pending.number) return written;
     return {
       get: (key) => getOver(written, pending, key),
@@ -67,7 +67,7 @@ export class PendingRows implements ReadableRows {
     if (number === this.#loaded?.number) return this.#loaded;
     const batch = this.#source.load();
     if (batch?.number !== number) {
-      // The file is written over only once LevelDB has the batch.
+      // The file is overwritten only once LevelDB has the batch.
       if (this.#source.number() !== number) return null;
       throw new StorageError(`the redo file of the state has lost batch ${number}`);
     }

@@ -1,11 +1,11 @@
 /**
  * @module
- * The redo file: the rows of one batch, saved before LevelDB is given them
- * (docs/architecture/storage.md, "The redo file").
+ * The redo file: the rows of one batch, saved before they are passed to LevelDB (docs/architecture/storage.md, "The
+ * redo file").
  *
- * Its bytes: crc-32 of all that follows; version of the format (1 byte); bytes of the rows (4); number of the batch (8);
- * `appliedIndex` before it (8); then each row: lengths of key and value (4 each), and both. A row that is deleted has
- * the greatest length, and no value. Each batch is written over the one before, and none is synced.
+ * Format: crc-32 of all that follows; format version (1 byte); size of the rows (4); batch number (8); `appliedIndex`
+ * before the batch (8); then each row: key length (4), value length (4), key, value. A deleted row has the maximum
+ * length and no value. Each batch overwrites the previous one, and none is synced.
  */
 
 import { closeSync, openSync, readSync, writeSync } from "node:fs";
@@ -19,12 +19,12 @@ import { errorCode, privateFileMode, removeDurably } from "../disk/files.ts";
 export interface RedoBatch<Rows extends RowChanges = readonly RowChange[]> {
   /** As `StateMeta.batch`. */
   readonly number: number;
-  /** `appliedIndex` of the state that the rows change. */
+  /** The state's `appliedIndex` before this batch. */
   readonly afterIndex: number;
   readonly rows: Rows;
 }
 
-/** Of the rows of a batch. Copying more would take as long as LevelDB's write. */
+/** The size limit for a batch's rows. Copying more would take as long as LevelDB's write. */
 export const redoBytesMax: number = 64 * 1024;
 
 const fileName = "redo";
@@ -43,7 +43,10 @@ export function fitsRedo(rows: RowChanges, bytesMax: number): boolean {
   return true;
 }
 
-/** A handle on the file of a generation, either to save or to load: its first use opens it. Failures are `StorageError`s. */
+/**
+ * A handle on a generation's redo file, used either to save or to load. Its first use opens the file. Throws
+ * `StorageError`.
+ */
 export class RedoFile {
   readonly #path: string;
   #descriptor: number | null = null;
@@ -53,7 +56,7 @@ export class RedoFile {
     this.#path = join(generationPath, fileName);
   }
 
-  /** Outlives the process when it returns, not the machine. The rows have to fit `redoBytesMax`. */
+  /** The batch survives a process crash once this returns, but not a power loss. Its rows must fit `redoBytesMax`. */
   save(batch: RedoBatch<RowChanges>): void {
     this.#memory ??= new Uint8Array(headBytes + redoBytesMax);
     const bytes = encodeInto(this.#memory, batch);
@@ -65,7 +68,7 @@ export class RedoFile {
     }
   }
 
-  /** Null when there is no whole batch, as while the next one is being saved. */
+  /** Null if the file holds no complete batch, as while the next one is being saved. */
   load(): RedoBatch | null {
     try {
       const descriptor = (this.#descriptor ??= openSync(this.#path, "r"));
@@ -85,14 +88,14 @@ export class RedoFile {
     this.#descriptor = null;
   }
 
-  /** Closes it, too. */
+  /** Closes and removes the file. */
   async remove(): Promise<void> {
     this.close();
     await removeDurably(this.#path);
   }
 }
 
-/** Gives how many bytes of `memory` it has filled. */
+/** Returns the number of bytes written to `memory`. */
 function encodeInto(memory: Uint8Array, { number, afterIndex, rows }: RedoBatch<RowChanges>): number {
   let end = headBytes;
   for (const { key, value } of rows) {

@@ -1,37 +1,37 @@
 /**
  * @module
- * Many small scans by one iterator. An iterator for each would cost more than their rows: leases that end together have
- * few keys each, and lie close to each other.
+ * Runs many small scans on one iterator. An iterator per scan would cost more than reading its rows: leases that expire
+ * together have few keys each, and are stored close together.
  */
 
 import { compareBytes } from "../../kv/rows/keys.ts";
 import type { Row, Scan } from "../../kv/rows/row.ts";
 
-/** What is used of LevelDB's iterator. */
+/** The part of LevelDB's iterator that is used here. */
 export interface SeekingIterator {
   seek(key: Uint8Array): void;
   nextv(size: number): Promise<[Uint8Array, Uint8Array][]>;
 }
 
-/** Rows at first, and after each jump; four times as many while all are of use. */
+/** How many rows are read at the start and after each seek. Each further sequential read takes four times as many. */
 const rowsAtFirst = 16;
 const rowsAtOnceMax = 1024;
 
 export interface ScatteredScan {
   readonly scan: Scan;
-  /** Of this scan: one row at least. */
+  /** The limit for this scan: at least 1. */
   readonly rowsMax: number;
 }
 
 export interface ScannedRows {
   readonly rows: readonly Row[];
-  /** Whether the scan has no more. */
+  /** Whether the scan has no more rows. */
   readonly complete: boolean;
 }
 
 /**
- * The rows of each scan. The scans are ascending, in order, and do not overlap; the iterator covers them. Once there are
- * `bytesMax`, it gives fewer scans than were asked for.
+ * Returns the rows of each scan. The scans must be ascending, sorted, disjoint, and within the iterator's range. Once
+ * it has read `bytesMax`, it skips the remaining scans.
  */
 export async function readScattered(
   iterator: SeekingIterator,
@@ -59,14 +59,14 @@ class Cursor {
   #place = 0;
   #size = rowsAtFirst;
   #isAtEnd = false;
-  /** Read so far. */
+  /** Bytes read so far. */
   bytes = 0;
 
   constructor(iterator: SeekingIterator) {
     this.#iterator = iterator;
   }
 
-  /** The first row from there on, which must not be behind the present one. */
+  /** The first row at or after `from`. The cursor cannot move backwards. */
   async at(from: Uint8Array): Promise<Row | undefined> {
     for (let row = this.#row(); row !== undefined; row = this.#row()) {
       if (compareBytes(row.key, from) >= 0) return row;

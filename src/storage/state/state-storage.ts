@@ -1,14 +1,17 @@
 /**
  * @module
- * What the state is kept in: ordered rows of bytes, with atomic batches and consistent snapshots. Used by the
- * store's thread alone; other threads read through a `StateView`.
+ * The storage interface of the state: ordered rows of bytes, with atomic batches and consistent snapshots. Only the
+ * store's thread uses it; other threads read through a `StateView`.
  */
 
 import type { Order, Row, RowChanges, RowReader, Scan } from "../../kv/rows/row.ts";
 
 export type { Row } from "../../kv/rows/row.ts";
 
-/** Rows with keys in [from, to), ascending unless `order` says otherwise; reading stops at either bound, but gives at least one row. */
+/**
+ * Rows with keys in [from, to), ascending by default. A read stops at `rowsMax` or `bytesMax`, but returns at least one
+ * row if there is any.
+ */
 export interface RowRange {
   readonly from: Uint8Array;
   readonly to: Uint8Array;
@@ -17,34 +20,36 @@ export interface RowRange {
   readonly order?: Order;
 }
 
-/** Every function throws a StorageError when the environment fails; after a rejected write nothing may be written again. */
+/** Every method throws a StorageError when the environment fails. Nothing may be written after a failed write. */
 export interface StateStorage extends RowReader {
-  /** Atomic, readable by all threads when it resolves, and not synced: it outlives the process, not the machine. */
+  /**
+   * Atomic, and visible to all threads when it resolves. Not synced: it survives a process crash, but not a power loss.
+   */
   write(rows: RowChanges): Promise<void>;
   read(range: RowRange): Promise<readonly Row[]>;
-  /** The keys in [from, to), in order, a piece at a time. */
+  /** The keys in [from, to), in order, in batches. */
   keys(from: Uint8Array, to: Uint8Array): AsyncIterable<readonly Uint8Array[]>;
-  /** The rows as of now, whatever is written later. */
+  /** A view of the current rows that later writes do not affect. */
   snapshot(): StateSnapshot;
   close(): Promise<void>;
 }
 
 /** Must be closed, before its storage. */
 export interface StateSnapshot extends RowReader {
-  /** The next rows of all, in the order of keys, about `snapshotStepBytes` of them; none at the end. */
+  /** The next rows in key order, about `snapshotStepBytes` of them; none at the end. */
   next(): Promise<readonly Row[]>;
   close(): Promise<void>;
 }
 
 /**
- * What a snapshot gives at once: one row may exceed it. LevelDB gives each row as two buffers. The garbage collector soon
- * frees them if few are alive at a time, else it copies them, and its heap grows.
+ * How much a snapshot returns per call; a single row may exceed it. LevelDB returns each row as two buffers. If few are
+ * alive at a time, the garbage collector frees them quickly. Otherwise it copies them, and the heap grows.
  */
 export const snapshotStepBytes: number = 64 * 1024;
 
-/** The rows as of one moment, as a thread reads them that does not write. Must be closed, before its storage. */
+/** A consistent view of the rows, for a thread that only reads. Must be closed, before its storage. */
 export interface RowMoment extends RowReader {
-  /** Must be closed, before its moment. */
+  /** The cursor must be closed, before this view. */
   scan(scan: Scan): RowCursor;
   close(): Promise<void>;
 }
@@ -55,5 +60,5 @@ export interface RowCursor {
   close(): Promise<void>;
 }
 
-/** What a cursor gives at once: one row may exceed it. */
+/** How much a cursor returns per call; a single row may exceed it. */
 export const cursorBytes: number = 256 * 1024;

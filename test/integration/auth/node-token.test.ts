@@ -10,7 +10,7 @@ import { exchangeJson } from "../../../src/cluster/join/http-exchange.ts";
 import { makeAuthority, makeNodeCertificate } from "../../support/certificates.ts";
 import { failureOf, until } from "../../support/until.ts";
 
-describe("a cluster that asks for tokens", function () {
+describe("a cluster that requires tokens", function () {
   this.timeout(60_000);
   let directory: string;
   const nodes = new Map<string, BalsaNode>();
@@ -31,7 +31,7 @@ describe("a cluster that asks for tokens", function () {
     return node;
   }
 
-  /** Of n1, which asks for them from then on. Gives an admin's. */
+  /** Makes n1 require tokens. Returns an admin token. */
   async function closed(options: StartOptions): Promise<string> {
     await (await start("n1", { ...options, begin: { kind: "bootstrap" }, tokens: "accepted" })).ready();
     const { client } = nodes.get("n1") ?? expect.fail();
@@ -54,15 +54,16 @@ describe("a cluster that asks for tokens", function () {
     return token;
   }
 
-  it("lets a node without a certificate in by an admin's token, and no other", async () => {
+  it("admits a node without a certificate only with an admin token", async () => {
     const nodeToken = await closed({});
     const begin = { kind: "join", url: nodes.get("n1")?.httpUrl ?? "", learner: false } as const;
     const refused = String(await failureOf(startNode({ id: "n2", data: join(directory, "n2"), begin })));
-    expect(refused).to.include("refuses this node").and.include("or by an admin's token (--token-file)");
+    expect(refused).to.include("rejects this node").and.include("or with an admin's token (--token-file)");
     const second = await start("n2", { begin, nodeToken });
     await second.ready();
     await second.client.put("a", "2");
-    // At other addresses, which it tells the cluster through its own port. n1 has moved, too, and may not have told it yet.
+    // Restarts at new addresses, which it announces through its own port. n1 has moved too, and may not have announced
+    // that yet.
     await (await start("n2", { begin, nodeToken, peers: [begin.url] })).ready();
     const { host } = new URL(nodes.get("n2")?.httpUrl ?? "");
     await until("n1 knows where n2 is", async () => {
@@ -71,7 +72,7 @@ describe("a cluster that asks for tokens", function () {
     });
   });
 
-  it("lets a node in by its certificate", async () => {
+  it("admits a node by its certificate", async () => {
     const authority = makeAuthority();
     const tlsOf = (id: string): StartOptions => {
       const { cert, key } = makeNodeCertificate(authority, id);

@@ -21,7 +21,7 @@ const ids = ["n1", "n2", "n3"] as const;
 class Site {
   readonly directory: string;
   readonly nodes = new Map<string, BalsaNode>();
-  /** All that a node has logged since it was started the last time. */
+  /** Each node's log lines since its last start. */
   readonly lines = new Map<string, string[]>();
   readonly authority: MadeCertificate = makeAuthority("one");
 
@@ -33,7 +33,7 @@ class Site {
     return [...this.nodes.values()].map(({ httpUrl }) => httpUrl);
   }
 
-  /** Gives the node `id` a certificate, by default its own, and the authorities of the others'. */
+  /** Gives node `id` a certificate, by default for itself, and the CAs that it accepts. */
   async issue(id: string, by: MadeCertificate, accepted: readonly MadeCertificate[], holder = id): Promise<void> {
     await this.give(id, makeNodeCertificate(by, holder), accepted);
   }
@@ -44,7 +44,7 @@ class Site {
     await writeFile(this.#path(id, "ca"), accepted.map((authority) => authority.cert).join(""));
   }
 
-  /** At the same addresses as before, if it was started before. */
+  /** Starts a node, at its previous addresses if it ran before. */
   async start(
     id: string,
     mode: TlsMode,
@@ -69,7 +69,7 @@ class Site {
     return node;
   }
 
-  /** Three members. */
+  /** Starts a cluster of three members. */
   async found(mode: TlsMode): Promise<void> {
     const [first, ...others] = ids;
     const { httpUrl: url } = await this.start(first, mode, { kind: "bootstrap" });
@@ -94,7 +94,7 @@ class Site {
   }
 }
 
-/** Puts one key after the other until it is told to end; gives how many. */
+/** Puts keys one after the other. The returned function stops that, and resolves with their number. */
 function load(client: BalsaClient): () => Promise<number> {
   let isOver = false;
   const puts = (async () => {
@@ -105,14 +105,14 @@ function load(client: BalsaClient): () => Promise<number> {
     }
     return count;
   })();
-  puts.catch(() => undefined); // Told at the end.
+  puts.catch(() => undefined); // The error is reported when the load stops.
   return () => {
     isOver = true;
     return puts;
   };
 }
 
-describe("a cluster whose nodes know each other by certificates", function () {
+describe("a cluster whose nodes authenticate each other by certificates", function () {
   this.timeout(120_000);
   let site: Site;
 
@@ -124,7 +124,7 @@ describe("a cluster whose nodes know each other by certificates", function () {
     await site.end();
   });
 
-  it("forms, elects, and takes no node with a certificate of another authority", async () => {
+  it("forms, elects a leader, and admits no node with a certificate from another CA", async () => {
     await site.found("required");
     for (const id of ids) {
       for (const other of ids) {
@@ -143,14 +143,14 @@ describe("a cluster whose nodes know each other by certificates", function () {
     await site.issue("n4", stranger, [stranger]);
     const [url = ""] = site.urls.filter((one) => one !== leader?.httpUrl);
     await site.start("n4", "required", { kind: "join", url, learner: false });
-    const words = "the certificate of n4 is not signed by an authority that is accepted";
+    const words = "the certificate of n4 is not signed by a trusted CA";
     const told = [...site.nodes.keys()]
       .filter((id) => id !== "n4" && id !== leader?.id)
       .map((id) => site.line(id, words));
     await Promise.any(told);
   });
 
-  it("goes from open to closed, node by node, without a failed request", async () => {
+  it("switches from plain to required TLS, node by node, without a failed request", async () => {
     await site.found("off");
     const client = new BalsaClient({ endpoints: site.urls });
     const end = load(client);
@@ -167,7 +167,7 @@ describe("a cluster whose nodes know each other by certificates", function () {
     client.close();
   });
 
-  it("takes certificates of a new authority while it runs", async () => {
+  it("accepts certificates from a new CA while it runs", async () => {
     await site.found("required");
     const next = makeAuthority("next");
     const { authority } = site;
@@ -179,14 +179,14 @@ describe("a cluster whose nodes know each other by certificates", function () {
     for (const [by, accepted] of renewals) {
       for (const id of ids) site.lines.get(id)?.splice(0);
       for (const id of ids) await site.issue(id, by, accepted);
-      for (const id of ids) await site.line(id, "taken up anew");
+      for (const id of ids) await site.line(id, "reloaded");
     }
     await site.start("n1", "required");
     for (const id of ["n2", "n3"]) await site.line(id, "connected to peer n1");
     await site.nodes.get("n1")?.client.put("a", "1");
   });
 
-  it("takes a node in through one whose certificate names only its host", async () => {
+  it("admits a node through one whose certificate names only its host", async () => {
     const hosts = ["localhost"];
     await site.give("n1", makeCertificate({ name: "host", issuer: site.authority, hosts }), [site.authority]);
     const first = await site.start("n1", "required", { kind: "bootstrap" }, { advertiseRaft: "localhost:0" });
@@ -196,10 +196,10 @@ describe("a cluster whose nodes know each other by certificates", function () {
     await second.client.put("a", "1");
   });
 
-  it("warns a node whose certificate is of an authority that it does not accept itself", async () => {
+  it("warns a node whose certificate is from a CA that it does not accept itself", async () => {
     await site.issue("n1", makeAuthority("two"), [site.authority]);
     await site.start("n1", "required", { kind: "bootstrap" });
-    expect(site.lines.get("n1")?.join("\n")).to.include("of an authority that n1 itself does not accept");
+    expect(site.lines.get("n1")?.join("\n")).to.include("from a CA that n1 itself does not trust");
   });
 
   it("does not start a node with another node's certificate", async () => {

@@ -29,7 +29,7 @@ describe("the certificate of a removed node", function () {
     return nodes.get(id) ?? expect.fail(`${id} was not started`);
   }
 
-  /** At the same addresses as before, if it was started before. */
+  /** Starts a node, at its previous addresses if it ran before. */
   async function start(id: string, options: StartOptions = {}): Promise<BalsaNode> {
     const earlier = nodes.get(id);
     await earlier?.close();
@@ -41,7 +41,7 @@ describe("the certificate of a removed node", function () {
     return node;
   }
 
-  /** On an empty directory. */
+  /** Starts a joining node on an empty directory. */
   async function startJoining(id: string): Promise<void> {
     await nodes.get(id)?.close();
     await rm(join(directory, id), { recursive: true, force: true });

@@ -43,7 +43,7 @@ describe("nodes whose clients have TLS", () => {
     return shown;
   }
 
-  it("are served at https://, also by their own client, and take up a replaced certificate while they run", async () => {
+  it("are served at https://, also to their own client, and reload a replaced certificate while they run", async () => {
     await using node = await startNode({ tls: files });
     await node.ready();
     expect(node.httpUrl).match(/^https:/);
@@ -63,7 +63,7 @@ describe("nodes whose clients have TLS", () => {
     expect(body["tls"]).deep.equal({ http: { mode: "required", expiresAt }, peer: { mode: "off" } });
   });
 
-  it("take plain requests as well when they may", async () => {
+  it("also accept plain requests when allowed", async () => {
     await using node = await startNode({ tls: { ...files, mode: "both" } });
     await node.ready();
     expect(node.httpUrl).match(/^http:/);
@@ -73,7 +73,7 @@ describe("nodes whose clients have TLS", () => {
     expect(String((await client.get("a"))?.value)).equal("1");
   });
 
-  it("are told when their certificate does not name them as clients are to ask", async () => {
+  it("warn when their certificate does not cover their advertised name", async () => {
     const lines: string[] = [];
     const log = ({ message }: LogLine): void => void lines.push(message);
     await using node = await startNode({ tls: files, advertiseHttp: "n1.example:8091", log });

@@ -1,6 +1,6 @@
 /**
  * @module
- * Tokens on real nodes: the first one, what a node without any does, and a revocation that all nodes obey.
+ * Tokens on real nodes: the first token, a node without any, and revocation on all nodes.
  */
 
 import { mkdtemp, rm } from "node:fs/promises";
@@ -34,7 +34,7 @@ describe("a cluster with tokens", () => {
     return node;
   }
 
-  it("gives the first admin's token to who has the directory, and requires it from then on", async () => {
+  it("issues the first admin token to the owner of the directory, and requires it from then on", async () => {
     const first = await start("n1", { begin: { kind: "bootstrap" }, tokens: "accepted" });
     await first.ready();
     const { url, token } = readLocalDoor(first.data);
@@ -55,7 +55,7 @@ describe("a cluster with tokens", () => {
     for (const client of [nobody, ops]) client.close();
   });
 
-  it("does not shut everybody out: a node of an operator that requires tokens ends when there are none", async () => {
+  it("prevents a lockout: an operator's node that requires tokens stops when there are none", async () => {
     const data = join(directory, "n1");
     const { options } = await completeOptions({ data, begin: { kind: "bootstrap" }, tokens: "required" });
     const node = await startNodeOfFlags(options);
@@ -64,7 +64,7 @@ describe("a cluster with tokens", () => {
     expect(String(cause)).to.contain("balsa token create");
   });
 
-  it("lets a program begin with a node that requires them, and make the first one", async () => {
+  it("lets a program start a node that requires them, and create the first one", async () => {
     const node = await start("n1", { begin: { kind: "bootstrap" }, tokens: "required" });
     await node.ready();
     const { token } = await node.client.tokens.create("app", { read: ["jobs/"], write: ["jobs/"] });
@@ -74,7 +74,7 @@ describe("a cluster with tokens", () => {
     app.close();
   });
 
-  it("are what startCluster begins with, and its own clients do everything", async () => {
+  it("can be started by startCluster, whose own clients have all permissions", async () => {
     await using cluster = await startCluster({ tokens: "required", tickMs: 20 });
     await cluster.client.put("jobs/1", "due");
     const { token } = await cluster.client.tokens.create("app", { read: ["jobs/"] });

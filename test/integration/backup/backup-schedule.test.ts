@@ -13,7 +13,7 @@ import { until } from "../../support/until.ts";
 const hourMs = 3_600_000;
 const startMs = Date.UTC(2026, 0, 2, 3, 4, 5, 600);
 
-describe("backups that a node makes by itself", () => {
+describe("scheduled backups", () => {
   let directory = "";
 
   beforeEach(() => {
@@ -23,14 +23,14 @@ describe("backups that a node makes by itself", () => {
   afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
   interface Made {
-    /** When each was asked for, in hours from the start. */
+    /** The time of each backup request, in hours from the start. */
     readonly atHours: readonly number[];
     readonly said: readonly string[];
-    /** When the newest was made, each time that it was told, likewise. */
+    /** Each reported time of the newest backup, in hours from the start. */
     readonly newest: readonly number[];
   }
 
-  /** Lets so many hours pass. `fails` says which requests find no node, by their number. */
+  /** Runs the schedule for `hours`. `fails` selects, by number, the requests that reach no node. */
   async function run(hours: number, keep = 3, fails: (request: number) => boolean = () => false): Promise<Made> {
     const ending = new AbortController();
     let nowMs = startMs;
@@ -67,7 +67,7 @@ describe("backups that a node makes by itself", () => {
     return readdirSync(join(directory, "made")).sort();
   }
 
-  it("come one after the other, and only the newest are kept", async () => {
+  it("are made one after the other, and only the newest are kept", async () => {
     const { atHours, said } = await run(25, 3);
     expect(atHours.map(Math.round)).to.deep.equal([0, 6, 12, 18, 24]);
     expect(new Set(said)).to.deep.equal(new Set(["info"]));
@@ -78,7 +78,7 @@ describe("backups that a node makes by itself", () => {
     ]);
   });
 
-  it("go on where an earlier process was, and leave what is not this node's", async () => {
+  it("continue an earlier process's schedule, and leave other nodes' files alone", async () => {
     mkdirSync(join(directory, "made"));
     const others = [
       "n1-notes.balsa",
@@ -94,7 +94,7 @@ describe("backups that a node makes by itself", () => {
     expect(names()).to.deep.equal([...others, "n1-20260102T060405Z.balsa"].sort());
   });
 
-  it("are not held up by one from the future, which counts as old", async () => {
+  it("are not delayed by one dated in the future, which counts as old", async () => {
     mkdirSync(join(directory, "made"));
     writeFileSync(join(directory, "made", "n1-20990101T000000Z.balsa"), "");
     expect((await run(7, 1)).atHours.map(Math.round)).to.deep.equal([0, 6]);
@@ -142,7 +142,7 @@ describe("backups that a node makes by itself", () => {
     }
   });
 
-  it("show their age in status and metrics, of a node that makes any", async () => {
+  it("show their age in status and metrics, on a node that makes them", async () => {
     const ageIn = async (url: string): Promise<string | undefined> => {
       const text = await (await fetch(`${url}/metrics`)).text();
       return /^balsa_backup_age_seconds (.*)$/m.exec(text)?.[1];

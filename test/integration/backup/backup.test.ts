@@ -22,7 +22,7 @@ async function itemsOf(client: BalsaClient): Promise<unknown[]> {
   return items;
 }
 
-describe("a cluster that is begun from a backup", function () {
+describe("a cluster that is restored from a backup", function () {
   this.timeout(60_000);
   let directory = "";
   let backup = "";
@@ -67,7 +67,7 @@ describe("a cluster that is begun from a backup", function () {
     return node;
   }
 
-  it("holds every key as it was, and nothing that was learned from the old cluster", async () => {
+  it("has every key unchanged, and no other state of the old cluster", async () => {
     const items = await itemsOf(old.client);
     const saved = await saveBackup(backup, () => old.client.snapshot());
     expect(saved).to.include({ revision: old.client.revision, keys: 28, leases: 2 });
@@ -138,7 +138,7 @@ describe("a cluster that is begun from a backup", function () {
     expect(Math.min(...ids)).to.be.above(Number(granted.id));
   });
 
-  it("holds cache groups, and tokens only if both who makes it and who restores it want them", async () => {
+  it("has cache groups, and tokens only if both the backup and the restore include them", async () => {
     const { client } = old;
     await client.caches.put("views", { source: { store: { prefix: "k/" } } });
     const { token } = await client.tokens.create("ci", { read: ["k/"] });
@@ -161,12 +161,12 @@ describe("a cluster that is begun from a backup", function () {
     await client.tokens.revoke("ci");
   });
 
-  it("can be taken from what is left when a majority is lost for good", async () => {
+  it("can be restored from a survivor when a majority is permanently lost", async () => {
     const survivor = await startCluster({ nodes: 3, tickMs: 50 });
     const file = join(directory, "survivor");
     try {
       await survivor.client.put("a", "1");
-      await survivor.node("n3").client.get("a"); // It has it by then.
+      await survivor.node("n3").client.get("a"); // After this read, the node has the key.
       await survivor.node("n1").crash();
       await survivor.node("n2").crash();
       const { client } = survivor.node("n3");
@@ -190,7 +190,7 @@ describe("a cluster that is begun from a backup", function () {
     await node.client.put("a", "2");
   });
 
-  it("lets other nodes join, and counts right what it was given", async () => {
+  it("lets other nodes join, and accounts correctly for the restored data", async () => {
     await saveBackup(backup, () => old.client.snapshot());
     await restore(join(directory, "n1"));
     const first = await start("n1");
@@ -200,7 +200,7 @@ describe("a cluster that is begun from a backup", function () {
     for await (const { id } of second.client.leases.list()) await second.client.leases.revoke(id);
     await second.client.deleteRange({ prefix: "" });
     const { storage } = await second.client.status(new URL(second.httpUrl));
-    // The sum over no keys: what was restored was summed as what was deleted.
+    // The hash of an empty state: restoring added exactly what deleting subtracted.
     expect(storage).to.include({ stateHash: 0, leases: 0 });
   });
 
@@ -237,18 +237,18 @@ describe("a cluster that is begun from a backup", function () {
     expect(readdirSync(directory)).not.to.include("behind");
   });
 
-  it("is not begun from a damaged file, nor where something is", async () => {
+  it("is not restored from a damaged file, nor into a directory that is not empty", async () => {
     const data = join(directory, "n3");
     await saveBackup(backup, () => old.client.snapshot());
     truncateSync(backup, 200_000);
-    expect(await codeOf(restore(data))).to.match(/BackupFormatError: .* is not whole: it ends at byte 200000/);
+    expect(await codeOf(restore(data))).to.match(/BackupFormatError: .* is incomplete: it ends at byte 200000/);
     expect(readdirSync(directory)).not.to.include("n3");
     mkdirSync(join(directory, "n2"));
     writeFileSync(join(directory, "n2", "mine"), "");
     expect(await codeOf(restore(join(directory, "n2")))).to.match(/StartError: .* is not empty/);
   });
 
-  it("leaves no part of a backup that broke off", async () => {
+  it("leaves no part of an interrupted backup", async () => {
     const pieces = async function* (): AsyncGenerator<Uint8Array> {
       yield Buffer.from("balsa backup 1\n");
       throw new BalsaError("CONNECTION_LOST", "it broke off");

@@ -37,13 +37,13 @@ describe("the examination of a data directory", function () {
     rmSync(parent, { recursive: true });
   });
 
-  it("is refused while a node runs on it, and where there is nothing", async function () {
+  it("fails while a node runs on it, and when it does not exist", async function () {
     expect(String(await failureOf(examine(join(parent, "n2"))))).to.match(/^StartError: .*n2 cannot be read/);
     if (process.platform !== "linux") this.skip();
     expect(String(await failureOf(examine(data)))).to.match(/^StartError: a node runs on .*n1: stop it first/);
   });
 
-  it("finds a sound one sound, and changes nothing", async () => {
+  it("reports an intact one as intact, and changes nothing", async () => {
     await node.close();
     const digest = digestOf(data);
     const { findings, advice } = await examine(data);
@@ -58,7 +58,7 @@ describe("the examination of a data directory", function () {
     expect(readdirSync(parent)).to.deep.equal(["n1"]);
   });
 
-  it("names what is damaged, by the directory's own name", async () => {
+  it("names what is damaged, by the directory's real path", async () => {
     await node.close();
     truncateSync(join(data, "watermark"), 0);
     const { findings, advice } = await examine(data);

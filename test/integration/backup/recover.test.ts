@@ -1,6 +1,6 @@
 /**
  * @module
- * `balsa recover` on the directory of a real node, whose cluster has lost the two others for good.
+ * `balsa recover` on the directory of a real node whose cluster has permanently lost its two other nodes.
  */
 
 import { existsSync, readdirSync, rmSync } from "node:fs";
@@ -47,7 +47,7 @@ describe("balsa recover", function () {
     return runCli(["recover", "--data", survivor.addresses.data, ...more]);
   }
 
-  it("refuses a directory in use, and one whose cluster still runs", async () => {
+  it("rejects a directory in use, and one whose cluster still runs", async () => {
     const inUse = await recover("--yes");
     expect([inUse.code, inUse.stderr]).to.deep.equal([
       1,
@@ -57,7 +57,7 @@ describe("balsa recover", function () {
     const running = await recover("--yes");
     expect(running.code).to.equal(1);
     for (const { addresses } of others) {
-      expect(running.stderr).to.include(`${addresses.id} answers at ${addresses.http}`);
+      expect(running.stderr).to.include(`${addresses.id} responds at ${addresses.http}`);
     }
     expect((await recover("--yes", "--id", "n9")).stderr).to.match(/holds the data of node n\d, not n9/);
     expect(existsSync(join(survivor.addresses.data, "recovery"))).to.equal(false);
@@ -81,7 +81,7 @@ describe("balsa recover", function () {
 
     const unasked = await recover();
     expect(unasked.code).to.equal(1);
-    expect(unasked.stderr).to.match(/are lost, also acknowledged ones[^]*nothing was changed: say --yes/);
+    expect(unasked.stderr).to.match(/are lost, also acknowledged ones[^]*nothing was changed: use --yes/);
     expect(readdirSync(survivor.addresses.data)).to.not.include("recovery");
 
     const done = await recover("--yes");

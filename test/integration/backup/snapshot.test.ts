@@ -7,7 +7,7 @@ import { eventually, fetchJson, type NodeProcess, ProcessCluster } from "../../s
 /** More than the leader keeps below a snapshot for followers that lag a little. */
 const putsMissed = 14_000;
 const writers = 64;
-/** Raft is told each mebibyte that the log has grown by: so some seven times. */
+/** Raft is notified of each MiB of log growth, so about seven times here. */
 const valueBytes = 500;
 const flags = ["--snapshot-log-bytes", "500000"];
 
@@ -27,7 +27,7 @@ async function putMany(node: NodeProcess, count: number): Promise<void> {
   await Promise.all(Array.from({ length: writers }, write));
 }
 
-describe("a node that was away for longer than its leader's log goes back", function () {
+describe("a node that has fallen behind the start of its leader's log", function () {
   this.timeout(120_000);
   let cluster: ProcessCluster;
 
@@ -39,7 +39,7 @@ describe("a node that was away for longer than its leader's log goes back", func
     await cluster.end();
   });
 
-  it("is refilled by a snapshot, and holds what the others hold", async () => {
+  it("catches up from a snapshot, and has the same data as the others", async () => {
     const [first, second, third] = cluster.nodes;
     if (first === undefined || second === undefined || third === undefined) throw new RangeError("three nodes");
     await first.start("--bootstrap", ...flags);

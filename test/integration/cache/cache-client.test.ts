@@ -1,6 +1,6 @@
 /**
  * @module
- * Cache groups by the client, on a real node.
+ * Cache groups through the client, on a real node.
  */
 
 import { expect } from "chai";
@@ -9,7 +9,7 @@ import type { BalsaError } from "../../../src/base/errors/balsa-error.ts";
 import { BalsaClient, type BalsaNode, startNode, textOf } from "../../../src/cluster/index.ts";
 import { failureOf } from "../../support/until.ts";
 
-describe("cache groups by the client", () => {
+describe("cache groups through the client", () => {
   let node: BalsaNode;
   let loads = 0;
 
@@ -20,7 +20,7 @@ describe("cache groups by the client", () => {
 
   after(() => node.close());
 
-  it("give values, and forget them", async () => {
+  it("serve values, and invalidate them", async () => {
     const own = node.client.cache("own");
     expect(textOf((await own.get("a/../b ä")) ?? new Uint8Array())).to.equal("a/../b ä 1");
     expect(await own.getText("a/../b ä")).to.equal("a/../b ä 1");
@@ -29,7 +29,7 @@ describe("cache groups by the client", () => {
     expect(await own.get("none")).to.equal(undefined);
   });
 
-  it("are made, listed, changed and ended", async () => {
+  it("are created, listed, updated and deleted", async () => {
     const { caches } = node.client;
     const prefix = new Uint8Array([0xff]);
     await caches.put("bytes", { source: { store: { prefix } }, bytesMax: 100 });
@@ -43,7 +43,7 @@ describe("cache groups by the client", () => {
     expect(((await failureOf(node.client.cache("bytes").get("a"))) as BalsaError).code).to.equal("NO_SUCH_GROUP");
   });
 
-  it("never go back behind what a session has seen", async () => {
+  it("never serve anything older than a session has seen", async () => {
     await node.client.caches.put("store", { source: { store: { prefix: "" } } });
     await using client = new BalsaClient({ endpoints: [node.httpUrl], session: true, timeoutMs: 300 });
     await client.put("k", "1");
@@ -53,7 +53,7 @@ describe("cache groups by the client", () => {
     await node.client.caches.delete("store");
   });
 
-  it("refuse what cannot be asked, before anything is sent", async () => {
+  it("reject invalid requests before anything is sent", async () => {
     expect(() => node.client.cache("")).to.throw("the group");
     for (const call of [
       node.client.cache("own").get(""),

@@ -1,6 +1,6 @@
 /**
  * @module
- * Cache groups of real nodes: their own functions, and groups of the whole cluster.
+ * Cache groups on real nodes: those with the program's own loaders, and cluster-wide ones.
  */
 
 import { expect } from "chai";
@@ -17,7 +17,7 @@ const get = async (url: string, path: string): Promise<readonly [number, string]
 describe("cache groups of a cluster", function () {
   this.timeout(60_000); // Some start three nodes.
 
-  it("give what functions of the program give, once for each key", async () => {
+  it("serve what the program's functions return, loading each key once", async () => {
     const asked: string[] = [];
     const lines: string[] = [];
     await using node = await startNode({
@@ -74,7 +74,7 @@ describe("cache groups of a cluster", function () {
     for (const { client } of cluster.nodes) expect(await client.cache("g").getText("a")).to.equal("a 3");
   });
 
-  it("over the store are as new as what the node that is asked has answered", async () => {
+  it("over the store are as fresh as the contacted node's last response", async () => {
     await using cluster = await startCluster({ nodes: 3 });
     const [first, second] = cluster.nodes.map(({ httpUrl }) => httpUrl);
     const body = JSON.stringify({ source: { store: { prefix: "p/" } } });

@@ -33,7 +33,7 @@ describe("a cache in front of the store", function () {
     return new StoreCache({ client, prefix: "p/", parse: textOf });
   }
 
-  /** The cache keeps what it loads from then on. */
+  /** Waits until the cache follows the store. From then on it caches what it loads. */
   async function following(one: StoreCache<string>): Promise<void> {
     await until("the cache follows the store", async () => {
       await one.get("probe");
@@ -41,9 +41,9 @@ describe("a cache in front of the store", function () {
     });
   }
 
-  it("loads a value once, and keeps it", async () => {
+  it("loads a value once, and caches it", async () => {
     await cluster.client.put("p/a", "1");
-    // Its watch begins after the put, and so tells nothing of it.
+    // Its watch starts after the put, so it reports nothing about it.
     await using later = cacheOf(cluster.client);
     await following(later);
     const { loads } = later.counts;
@@ -54,7 +54,7 @@ describe("a cache in front of the store", function () {
     expect(later.counts.deduplicatedLoads).to.equal(99);
   });
 
-  it("hears of changes by others, deletes and new keys among them", async () => {
+  it("sees changes by other clients, including deletes and new keys", async () => {
     await following(cache);
     const seen = async (value: string | undefined): Promise<void> => {
       await until(`the cache gives ${value}`, async () => ((await cache.get("a")) === value ? true : undefined));
@@ -68,7 +68,7 @@ describe("a cache in front of the store", function () {
     await seen(undefined);
   });
 
-  it("tells a value that is parsed to null from a missing one", async () => {
+  it("distinguishes a value that is parsed to null from a missing one", async () => {
     const asJson = (value: Uint8Array): unknown => JSON.parse(textOf(value));
     await using json = new StoreCache({ client: cluster.client, prefix: "p/", parse: asJson });
     await json.put("a", "null");
@@ -76,7 +76,7 @@ describe("a cache in front of the store", function () {
     expect(await json.get("b")).to.equal(undefined);
   });
 
-  it("lets a caller go whose signal fires, and loads on for the others", async () => {
+  it("releases a caller whose signal fires, and keeps loading for the others", async () => {
     await cluster.node("n1").close();
     const ending = new AbortController();
     const hurried = cache.get("a", { signal: ending.signal });
@@ -87,7 +87,7 @@ describe("a cache in front of the store", function () {
     expect(await patient).to.equal(undefined);
   });
 
-  it("gives at once what was written through it", async () => {
+  it("returns its own writes at once", async () => {
     await following(cache);
     for (let value = 0; value < 50; value++) {
       await cache.put("a", String(value));
@@ -97,7 +97,7 @@ describe("a cache in front of the store", function () {
     expect(await cache.get("a")).to.equal(undefined);
   });
 
-  it("never keeps an old value, however writes and reads meet", async () => {
+  it("never caches a stale value, however writes and reads interleave", async () => {
     const caches = [cache, cacheOf(cluster.client), cacheOf(cluster.client)];
     await Promise.all(caches.map(following));
     for (let value = 0; value < 200; value++) {
@@ -110,7 +110,7 @@ describe("a cache in front of the store", function () {
     for (const one of caches.slice(1)) one.close();
   });
 
-  it("keeps nothing while it cannot hear of changes, and follows again", async () => {
+  it("caches nothing while it cannot see changes, and follows the store again afterwards", async () => {
     await following(cache);
     await cluster.client.put("p/a", "1");
     await cluster.restart("n1");
@@ -121,7 +121,7 @@ describe("a cache in front of the store", function () {
     await until("it hears of changes again", async () => ((await cache.get("a")) === "2" ? true : undefined));
   });
 
-  it("follows nodes that know no age of a watch", async () => {
+  it("follows nodes that do not support a maximum age for watches", async () => {
     const node = await startFakeNode(({ path }, response) => {
       if (path.includes("max-age")) return problem(response, 400, "BAD_REQUEST", "not-applied");
       response.writeHead(200, { "balsa-revision": "5", etag: '"5"' });
@@ -136,7 +136,7 @@ describe("a cache in front of the store", function () {
     await node.close();
   });
 
-  it("tells what the store fails with, and keeps no failure", async () => {
+  it("passes on the store's errors, and caches no failure", async () => {
     const codeOf = (call: Promise<unknown>): Promise<unknown> =>
       call.then(
         () => "none",

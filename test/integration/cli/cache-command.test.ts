@@ -41,7 +41,7 @@ describe("balsa cache", () => {
     return { code, out: stdout.toString(), err: stderr };
   }
 
-  it("makes a group, reads through it, shows it and ends it", async () => {
+  it("creates a group, reads through it, shows it and deletes it", async () => {
     await node.client.put("users/ann", "Ann");
     const options = ["--prefix", "users/", "--bytes-max", "1MiB", "--ttl", "5m"];
     expect(await run("put", "users", ...options)).to.deep.equal({ code: 0, out: "OK\n", err: "" });
@@ -54,7 +54,7 @@ describe("balsa cache", () => {
     expect([gone.code, gone.err]).to.deep.equal([1, "balsa: NO_SUCH_GROUP: no such group: users\n"]);
   });
 
-  it("makes a group that uses the origin's headers, and whose backup needs level 5", async () => {
+  it("creates a group that uses the origin's headers, and whose backup needs cluster version 5", async () => {
     const directory = mkdtempSync(join(tmpdir(), "balsa-cache-"));
     expect((await run("put", "web", "--origin", url, "--follow-cache-control", "--pass-content-type")).code).to.equal(
       0,
@@ -72,7 +72,7 @@ describe("balsa cache", () => {
     }
   });
 
-  it("forgets a key", async () => {
+  it("invalidates a key", async () => {
     expect((await run("get", "own", "a")).out).to.equal("a!");
     expect((await run("forget", "own", "a", "-o", "json")).out).to.equal('{"group":"own","key":"a"}\n');
   });

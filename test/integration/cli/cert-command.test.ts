@@ -1,6 +1,6 @@
 /**
  * @module
- * `balsa cert`: which files there are, who may read them, and that none is lost.
+ * `balsa cert`: the files that it creates, their modes, and that it loses none.
  */
 
 import { X509Certificate } from "node:crypto";
@@ -23,7 +23,7 @@ describe("balsa cert", function () {
   const cert = (...args: string[]): Promise<CliEnd> => runCli(["cert", ...args, "--dir", dir]);
   const read = async (file: string): Promise<X509Certificate> => new X509Certificate(await readFile(join(dir, file)));
 
-  it("makes an authority, and certificates of nodes and clients, whose keys nobody else may read", async () => {
+  it("creates a CA and node and client certificates, with private key files", async () => {
     const init = await cert("init");
     expect(init.stderr).to.match(/next.* balsa cert node/);
     const node = await cert("node", "n1", "--host", "https://N1.example:8091/", "--host", "10.0.0.1,fd00::1");
@@ -45,7 +45,7 @@ describe("balsa cert", function () {
       expect(issued.checkIP(address), address).to.equal(address);
   });
 
-  it("overwrites a certificate with --yes alone, which keeps its hosts, and never an authority", async () => {
+  it("overwrites a certificate only with --yes, keeping its hosts, and never a CA", async () => {
     await cert("init");
     await cert("node", "n1", "--host", "n1.example");
     const [authority, first] = [await read("ca.crt"), await read("node-n1.crt")];
@@ -61,7 +61,7 @@ describe("balsa cert", function () {
     expect((await read("ca.crt")).fingerprint256).to.equal(authority.fingerprint256);
   });
 
-  it("says what to do without an authority, and what a name, a host or a number of days has to be", async () => {
+  it("explains a missing CA, and an invalid name, host or number of days", async () => {
     expect(await cert("node", "n1")).to.include({ code: 1 });
     expect((await cert("node", "n1")).stderr).to.match(/ca\.crt does not exist: balsa cert init/);
     await cert("init");

@@ -1,6 +1,6 @@
 /**
  * @module
- * Certificates and tokens of commands: where they come from, in whatever way their files were saved.
+ * Where commands get certificates and tokens from, however their files were saved.
  */
 
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
@@ -57,7 +57,7 @@ describe("a command of a cluster with TLS and tokens", function () {
     }
   });
 
-  it("takes the flag first, then BALSA_TOKEN, then the file that a variable names", async () => {
+  it("prefers the flag, then BALSA_TOKEN, then the file that a variable names", async () => {
     await writeFile(file("token"), "of-file");
     const both = { BALSA_TOKEN: "of-variable", BALSA_TOKEN_FILE: file("token") };
     expect((await get(["--token-file", file("token")], both)).stdout.toString()).to.equal("Bearer of-file");

@@ -15,7 +15,7 @@ import { binaryPath } from "../../../src/cluster/package-files.ts";
 import { makeAuthority, makeNodeCertificate } from "../../support/certificates.ts";
 import { runCli } from "../../support/cluster/run-cli.ts";
 
-/** One that runs, and all that it has printed. */
+/** A running `balsa cluster` process and its output. */
 class Running {
   stdout = "";
   stderr = "";
@@ -33,7 +33,10 @@ class Running {
     });
   }
 
-  /** Rejects with what it said when it ends before; the test's time limit is the limit. */
+  /**
+   * Waits for the condition. Rejects with the output if the process exits first. Only the test's timeout limits the
+   * wait.
+   */
   async until(seen: () => boolean): Promise<void> {
     while (!seen()) {
       if (this.#child.exitCode !== null) throw new Error(`it ended with ${this.#child.exitCode}: ${this.stderr}`);
@@ -41,7 +44,7 @@ class Running {
     }
   }
 
-  /** Of its nodes. */
+  /** The process ids of its nodes. */
   get pids(): readonly number[] {
     return [...this.stderr.matchAll(/started, pid (\d+)/g)].map(([, pid]) => Number(pid));
   }
@@ -67,7 +70,7 @@ class Running {
     return code;
   }
 
-  /** As a terminal does it under npm: to the whole group, and once more to the process itself. */
+  /** Signals as a terminal does under npm: the whole group, and then the process itself. */
   async pressControlC(): Promise<number | null> {
     if (this.#child.pid !== undefined) process.kill(-this.#child.pid, "SIGINT");
     this.signal("SIGINT");
@@ -83,7 +86,7 @@ function isThere(pid: number): boolean {
   }
 }
 
-/** A killed process stands in the table until its new parent has collected it. */
+/** A killed process stays in the process table until its new parent reaps it. */
 async function untilGone(pid: number): Promise<void> {
   const deadline = performance.now() + 5_000;
   while (isThere(pid)) {
@@ -120,14 +123,14 @@ describe("balsa cluster", function () {
     return running;
   }
 
-  /** Leaves the directory of a cluster that has ended, in which the key a is "kept". */
+  /** Leaves the directory of a stopped cluster, in which the key a has the value "kept". */
   async function runBefore(nodes: number): Promise<void> {
     const cluster = await start(nodes);
     expect((await fetch(`http://127.0.0.1:${httpPort}/key/a`, { method: "PUT", body: "kept" })).status).to.equal(204);
     expect(await cluster.end()).to.equal(0);
   }
 
-  it("begins, names each node's lines, and ends all nodes at a signal with exit 0", async () => {
+  it("starts, labels each node's lines, and stops all nodes on a signal with exit 0", async () => {
     const cluster = await start(1);
     expect(cluster.stdout).to.include(`cluster ready http://127.0.0.1:${httpPort}\n`);
     expect((await fetch(`http://127.0.0.1:${httpPort}/key/a`, { method: "PUT", body: "kept" })).status).to.equal(204);
@@ -139,7 +142,7 @@ describe("balsa cluster", function () {
     }
   });
 
-  it("continues with more nodes, hands its config file and SIGUSR2 on to them", async () => {
+  it("continues with more nodes, and passes its config file and SIGUSR2 on to them", async () => {
     await runBefore(1);
     const config = join(directory, "config.json");
     writeFileSync(config, JSON.stringify({ "slow-request": "0", "log-format": "pretty", endpoints: "unused" }));
@@ -169,7 +172,7 @@ describe("balsa cluster", function () {
     expect(await running.end()).to.equal(0);
   });
 
-  it("writes nothing but whole JSON objects with their node when JSON is asked for, and takes two signals for one", async () => {
+  it("writes only complete JSON objects with their node in JSON mode, and treats two signals as one", async () => {
     const cluster = await start(2, "--log-format", "json");
     expect(await cluster.pressControlC()).to.equal(0);
     const lines = cluster.stderr.trimEnd().split("\n");
@@ -183,7 +186,7 @@ describe("balsa cluster", function () {
     expect(parsed.find(({ message }) => /^started, pid \d+/.test(String(message)))).to.include({ actor: "launcher" });
   });
 
-  it("ends all nodes at once at a later signal, also one that hangs", async () => {
+  it("kills all nodes on a later signal, even one that hangs", async () => {
     const cluster = await start(2);
     const [, hanging = 0] = cluster.pids;
     process.kill(hanging, "SIGSTOP");
@@ -195,10 +198,10 @@ describe("balsa cluster", function () {
     }
   });
 
-  it("continues with fewer as long as they are a majority, and says what becomes of the others", async () => {
+  it("continues with fewer nodes if they are a majority, and says what happens to the others", async () => {
     await runBefore(3);
     const cluster = await start(2);
-    expect(cluster.stderr).to.match(/^balsa: n3 has begun in this directory.*counts as a member that is down/m);
+    expect(cluster.stderr).to.match(/^balsa: n3 has data in this directory.*counts as a member that is down/m);
     expect(cluster.stderr).to.match(/^balsa: 2 nodes survive the loss of 0, as 1 does/m);
     expect(await (await fetch(`http://127.0.0.1:${httpPort}/key/a`)).text()).to.equal("kept");
     expect(await cluster.end()).to.equal(0);
@@ -212,7 +215,7 @@ describe("balsa cluster", function () {
     expect(await cluster.end()).to.equal(0);
   });
 
-  it("refuses to continue with so few that they could not elect a leader", async () => {
+  it("fails to start with too few nodes to elect a leader", async () => {
     const used = join(directory, "used");
     for (const id of ["n1", "n2", "n3", "n4", "n5"]) {
       mkdirSync(join(used, id), { recursive: true });
@@ -220,7 +223,7 @@ describe("balsa cluster", function () {
     }
     const { code, stderr } = await runCli(["cluster", "--nodes", "2", "--data", used, ...ports]);
     expect(code).to.equal(1);
-    expect(stderr).to.match(/^balsa: 5 nodes have begun.*2 of them are no majority.*--nodes 5.*remove n3, n4, n5.*\n$/);
+    expect(stderr).to.match(/^balsa: 5 nodes have data.*2 of them are not a majority.*--nodes 5.*remove n3, n4, n5.*\n$/);
     const asJson = await runCli(["cluster", "--nodes", "2", "--data", used, "--log-format", "json", ...ports]);
     expect(asJson.code).to.equal(1);
     expect(JSON.parse(asJson.stderr)).to.include({ level: "error", node: "cluster" });

@@ -9,7 +9,7 @@ import { describe, it } from "mocha";
 import { completionScript, type Shell } from "../../../src/cli/command/completion/completion.ts";
 import { makeProgram } from "../../../src/cli/command/program.ts";
 
-/** What each line is completed to, at its end. */
+/** The expected completions at the end of each line. */
 const completed: readonly (readonly [words: readonly string[], candidates: readonly string[]])[] = [
   [["le"], ["lease"]],
   [["lease", "gr"], ["grant"]],
@@ -28,7 +28,7 @@ const completed: readonly (readonly [words: readonly string[], candidates: reado
 ];
 
 interface Asking {
-  /** So that it reads nobody's settings. */
+  /** Flags that keep the shell from reading any startup files. */
   readonly plain: readonly string[];
   /** A script that prints the candidates, a line each. */
   readonly ask: (words: readonly string[]) => string;

@@ -1,6 +1,6 @@
 /**
  * @module
- * `balsa get|put|del|watch|status` against a node that answers on loopback: bytes, formats and exit codes.
+ * `balsa get|put|del|watch|status` against a node on loopback: bytes, formats and exit codes.
  */
 
 import { createServer, type Server } from "node:http";
@@ -91,7 +91,7 @@ describe("the client commands", () => {
     expect(JSON.parse(binary.stdout.toString())).to.include({ valueBase64: bytes.toString("base64") });
   });
 
-  it("print tables that a value cannot draw in", async () => {
+  it("print tables in which a value cannot control the terminal", async () => {
     await run(["put", "a", "x\n\u001b[31m"]);
     const lines = (await run(["get", "a", "-o", "table"])).stdout.toString().split("\n");
     expect(lines[0]).to.match(/^key +value +modRevision$/);
@@ -118,7 +118,7 @@ describe("the client commands", () => {
     });
   }
 
-  it("say why they failed without the client's functions, which nobody has called", async () => {
+  it("report errors without the names of client functions that the user did not call", async () => {
     const commands = ["keys", "del p/ --prefix", "lease list", "member list", "lock a --wait 0 -- true", "export"];
     for (const command of commands) {
       const { code, stderr } = await run(command.split(" "), { env: { BALSA_ENDPOINTS: "127.0.0.1:1" } });
@@ -127,7 +127,7 @@ describe("the client commands", () => {
     }
   });
 
-  it("print the status of each endpoint that answers and name those that do not", async () => {
+  it("print the status of each endpoint that responds, and name those that do not", async () => {
     const end = await run(["status", "-o", "json", "--endpoints", `${endpoint},127.0.0.1:1`]);
     expect(end.code).to.equal(0);
     expect(JSON.parse(end.stdout.toString())).to.deep.include.members([

@@ -30,7 +30,7 @@ describe("balsa doctor", function () {
     rmSync(data, { recursive: true });
   });
 
-  it("is refused without a directory", async () => {
+  it("is rejected without a directory", async () => {
     expect((await runCli(["doctor"])).code).to.equal(2);
     expect(await runCli(["doctor", "--data", "/nowhere/at/all"])).to.include({ code: 1 });
   });

@@ -1,6 +1,6 @@
 /**
  * @module
- * `balsa lock` with real commands: what they get, how their end is handed on, and what ends them.
+ * `balsa lock` with real commands: their environment, their exit codes, and what stops them.
  */
 
 import { expect } from "chai";
@@ -10,7 +10,7 @@ import { type BalsaNode, startNode } from "../../../src/cluster/index.ts";
 import { type CliEnd, runCli } from "../../support/cluster/run-cli.ts";
 
 const node = [process.execPath, "-e"];
-/** Says that it runs, and then does until it is ended; a test that fails leaves none behind for long. */
+/** Prints `runs`, then waits to be killed. It exits after 20 s, so that a failed test leaves no process for long. */
 const endless = 'process.stdout.write("runs\\n"); setTimeout(() => undefined, 20_000);';
 
 describe("balsa lock", function () {
@@ -28,7 +28,7 @@ describe("balsa lock", function () {
     return runCli(["lock", ...args], { env: { BALSA_ENDPOINTS: store.httpUrl }, interruptAfterBytes });
   }
 
-  /** Ends the lease of the one key there, and gives the key. */
+  /** Revokes the lease of the only key under the prefix, and returns the key. */
   async function revoke(prefix: string): Promise<string> {
     const { items } = await store.client.keysPage({ prefix });
     const key = textOf(items[0]?.key ?? new Uint8Array());
@@ -36,7 +36,7 @@ describe("balsa lock", function () {
     return key;
   }
 
-  it("runs the command without a shell, says what it holds, and hands on the exit code", async () => {
+  it("runs the command without a shell, tells it about the lock, and passes on the exit code", async () => {
     const script = "console.log(JSON.stringify([process.argv.slice(1), process.env])); process.exitCode = 7;";
     const end = await lock(["a b", "--", ...node, script, "--", "$(id)", "-x", "a  b"]);
     expect(end.code).to.equal(7);
@@ -58,7 +58,7 @@ describe("balsa lock", function () {
     expect((await lock(["s", "--", "/"])).code).to.equal(126);
   });
 
-  it("lets one in at a time, and --wait 0 takes a free lock only", async () => {
+  it("admits one holder at a time, and --wait 0 acquires only a free lock", async () => {
     const first = await store.client.lock("one");
     const second = await lock(["one", "--wait", "0", "--", ...node, ""]);
     expect(second.code).to.equal(1);
@@ -67,18 +67,18 @@ describe("balsa lock", function () {
     expect((await lock(["one", "--wait", "0", "--", ...node, ""])).code).to.equal(0);
   });
 
-  it("hands on the signals that it gets, and gives the lock back", async () => {
+  it("forwards signals, and releases the lock", async () => {
     expect((await lock(["signal", "--", ...node, endless], 1)).code).to.equal(130);
     expect((await lock(["signal", "--wait", "0", "--", ...node, ""])).code).to.equal(0);
   });
 
-  it("ends the command with all that it started when the lock is lost, and says so", async () => {
+  it("kills the command and its children when the lock is lost, and reports it", async () => {
     const stubborn = 'process.on("SIGTERM", () => console.log("told"));';
-    // Its parent goes at SIGTERM; it does not.
+    // Its parent exits on SIGTERM, but it does not.
     const script = `require("child_process").spawn(process.execPath, ["-e", ${JSON.stringify(`${stubborn}${endless}`)}], { stdio: "inherit" });`;
     let key = "";
     const args = ["lock", "lost", "--grace", "500ms", "--", ...node, script];
-    // The output ends only when the last process that holds it has.
+    // The output closes only when the last process that holds it has exited.
     const end = await runCli(args, {
       env: { BALSA_ENDPOINTS: store.httpUrl },
       onOutput: (stdout) => {
@@ -101,7 +101,7 @@ describe("balsa lock", function () {
   it("waits for a cluster that is not there yet, and says so", async () => {
     const waiting = await runCli(["lock", "x", "--wait", "1500ms", "--endpoints", "127.0.0.1:1", "--", ...node, ""]);
     expect(waiting.code).to.equal(1);
-    expect(waiting.stderr).to.match(/^balsa: no node answers \(http:\/\/127\.0\.0\.1:1: .*\n/);
+    expect(waiting.stderr).to.match(/^balsa: no node responds \(http:\/\/127\.0\.0\.1:1: .*\n/);
   });
 
   for (const [args, says] of [
@@ -109,7 +109,7 @@ describe("balsa lock", function () {
     [["a", "make", "deploy"], /the command to run goes after --: balsa lock a -- make deploy/],
     [["a", "--ttl", "10ms", "--", "true"], /--ttl: 10 ms is too short; 1s is the least/],
   ] as const) {
-    it(`refuses with exit 2: balsa lock ${args.join(" ")}`, async () => {
+    it(`rejects with exit 2: balsa lock ${args.join(" ")}`, async () => {
       const { code, stderr } = await lock(args);
       expect(stderr).to.match(says);
       expect(code).to.equal(2);

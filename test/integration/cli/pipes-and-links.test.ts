@@ -90,11 +90,11 @@ describe("pipes and links as the files of commands", function () {
     expect(loaded.code, loaded.stderr).to.equal(0);
     expect(await node.client.getText("p/large")).to.have.length(300_000);
     const cut = await sh("head -c 1000 backup | balsa snapshot restore - --id n1 --data cut");
-    expect(cut.stderr).to.match(/^balsa: stdin is not whole: it ends at byte 1000/);
+    expect(cut.stderr).to.match(/^balsa: stdin is incomplete: it ends at byte 1000/);
     expect([cut.code, existsSync(at("cut")), readdirSync(at("tmp"))]).to.deep.equal([1, false, []]);
   });
 
-  it("read an import and a transaction from stdin, also if it is a socket", async () => {
+  it("read an import and a transaction from stdin, even if it is a socket", async () => {
     const env = { BALSA_ENDPOINTS: node.httpUrl };
     await runCli(["import", at("stdin")], { env, stdin: Buffer.from("imported=1") });
     await runCli(["txn", "-"], { env, stdin: Buffer.from('{"then":[{"put":{"key":"txn","value":"2"}}]}') });

@@ -93,13 +93,13 @@ describe("the commands for ranges, transactions and leases", () => {
     expect(ended).to.include({ code: 1, out: "" }).and.have.property("err").that.contains("LEASE_NOT_FOUND");
   });
 
-  it("read what the node asked has, when that may be stale, and up to an end", async () => {
+  it("read stale data from the contacted node when allowed, and up to an end key", async () => {
     await node.client.putAll({ "r/a": "1", "r/b": "2", "r/c": "3" });
     expect((await run(["get", "r/a", "--level", "stale", "--max-age", "1m"])).out).to.equal("1");
     expect((await run(["keys", "--start", "r/a", "--end", "r/c", "--level", "stale"])).out).to.equal("r/a\nr/b\n");
   });
 
-  it("watch from a revision on, with what the keys were before", async () => {
+  it("watch from a revision, with previous values", async () => {
     const { modRevision: first } = await node.client.put("w/a", "1");
     const { modRevision: second } = await node.client.put("w/a", "2");
     await node.client.put("w/b", "3");
@@ -116,7 +116,7 @@ describe("the commands for ranges, transactions and leases", () => {
     for (const line of lines) expect(line).to.match(/"prev(ious)?":\{/);
   });
 
-  it("compact, and say so when a revision is forgotten", async () => {
+  it("compact, and report a compacted revision", async () => {
     await run(["put", "x", "1"]);
     const { revision } = await node.client.put("x", "2");
     expect((await run(["compact", String(revision)])).code).to.equal(0);

@@ -1,6 +1,6 @@
 /**
  * @module
- * `balsa serve` as a process: what it prints, how it ends, and which directories it refuses.
+ * `balsa serve` as a process: what it prints, how it ends, and which directories it rejects.
  */
 
 import { execFileSync } from "node:child_process";
@@ -46,7 +46,7 @@ describe("balsa serve", function () {
     return node;
   }
 
-  it("says ready, answers, logs JSON, and closes in order at SIGTERM with exit 0", async () => {
+  it("reports ready, serves, logs JSON, and shuts down cleanly on SIGTERM with exit 0", async () => {
     const log: string[] = [];
     const node = start("n1", ["--bootstrap", "--log-level", "debug", "--data", join(directory, "new")], log);
     const ready = await node.ready;
@@ -63,7 +63,7 @@ describe("balsa serve", function () {
     }
   });
 
-  it("continues on its directory without flags, and with the flag it began with", async () => {
+  it("continues on its directory without flags, and with the flag of its first start", async () => {
     for (const flags of [[], ["--bootstrap"]]) {
       const node = start("n1", flags);
       const { http } = await node.ready;
@@ -72,7 +72,7 @@ describe("balsa serve", function () {
     }
   });
 
-  it("takes signals that come together for one, and still closes in order", async () => {
+  it("treats simultaneous signals as one, and still shuts down cleanly", async () => {
     const log: string[] = [];
     const node = start("n1", [], log);
     await node.ready;
@@ -109,7 +109,7 @@ describe("balsa serve", function () {
       started.push(first);
       await first.ready;
       await first.stop(closeMsMax);
-      // A pipe gives nothing as long as somebody could write to it.
+      // Reading a pipe blocks as long as it has a writer.
       const file = join(data, "log", "in-use", "CURRENT");
       rmSync(file);
       execFileSync("mkfifo", [file]);
@@ -130,14 +130,14 @@ describe("balsa serve", function () {
       expect(log.join("\n")).not.to.include("Warning");
     });
 
-  it("refuses the directory of another node, in one line", async () => {
+  it("rejects the directory of another node, in one line", async () => {
     const args = ["--id", "n2", "--data", join(directory, "n1"), "--http", "127.0.0.1:0", "--raft", "127.0.0.1:0"];
     const { code, stderr } = await runCli(["serve", ...args]);
     expect(code).to.equal(1);
     expect(stderr).to.match(/^balsa: .*n1.*\n$/);
   });
 
-  it("refuses a directory that a running node holds, and leaves that node alone", async () => {
+  it("rejects a directory that a running node holds, and leaves that node alone", async () => {
     const node = start("n1", []);
     const { http } = await node.ready;
     const args = ["--id", "n1", "--data", join(directory, "n1"), "--http", "127.0.0.1:0", "--raft", "127.0.0.1:0"];
@@ -147,7 +147,7 @@ describe("balsa serve", function () {
     expect((await fetch(`${http}/readyz`)).status).to.equal(200);
   });
 
-  it("waits for the node that it is to join, and ends in order when it is told to before", async () => {
+  it("waits for the node that it joins, and shuts down cleanly if signalled meanwhile", async () => {
     const args = ["--id", "n3", "--data", join(directory, "n3"), "--http", "127.0.0.1:0", "--raft", "127.0.0.1:0"];
     const [port] = await freePorts(1);
     const lines: string[] = [];
@@ -160,19 +160,19 @@ describe("balsa serve", function () {
       },
     });
     expect(await node.ended).to.deep.equal({ code: 0, signal: null });
-    expect(lines[0]).to.match(/no node answers at http:\/\/127\.0\.0\.1:\d+/);
+    expect(lines[0]).to.match(/no node responds at http:\/\/127\.0\.0\.1:\d+/);
     expect(existsSync(join(directory, "n3")), "an empty directory is not left behind").to.equal(false);
   });
 
-  it("blocks an actor when its parent says so over IPC, and then goes on", async () => {
+  it("stalls an actor on its parent's IPC request, and then continues", async () => {
     const stallMs = 700;
     const args = ["--id", "n1", "--data", join(directory, "n1"), ...addresses];
     const node = new NodeProcess({ id: "n1", args, env: { BALSA_FAULTS: "ipc" }, onLog: () => undefined });
     started.push(node);
     const { http } = await node.ready;
     node.stall("ingress", stallMs);
-    // Answers from before the thread was blocked come at once; the one that waits for it does not.
-    // The test times out if no answer waits, or if one never comes.
+    // Responses are immediate until the thread is blocked; then one has to wait. The test times out if no response
+    // waits, or if one never arrives.
     for (let waitedMs = 0; waitedMs < stallMs / 2; ) {
       const askedAt = performance.now();
       expect((await fetch(`${http}/livez`)).status).to.equal(200);

@@ -58,7 +58,7 @@ describe("a service user", function () {
     rmSync(parent, { recursive: true });
   });
 
-  it("runs doctor, also without a writable temporary directory, and leaves nothing behind", () => {
+  it("runs doctor, even without a writable temporary directory, and leaves nothing behind", () => {
     const names = readdirSync(data);
     succeeds(["doctor"]);
     succeeds(["doctor"], { TMPDIR: parent });

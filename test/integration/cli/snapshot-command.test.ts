@@ -55,7 +55,7 @@ describe("the commands for backups and copies", function () {
     return await runCli(args, { env: { BALSA_ENDPOINTS: node.httpUrl } });
   }
 
-  it("save a backup, verify it, and make the directory of a new cluster of it", async () => {
+  it("save a backup, verify it, and restore it as the directory of a new cluster", async () => {
     const file = join(directory, "backup");
     const saved = await run("snapshot", "save", file, "-o", "json");
     expect(saved).to.include({ code: 0, stderr: "" });
@@ -196,7 +196,7 @@ describe("the commands for backups and copies", function () {
     }
   });
 
-  it("refuse what does not go together", async () => {
+  it("reject conflicting options", async () => {
     const ends = await Promise.all([
       run("snapshot", "restore", "x", "--into", node.httpUrl, "--data", "d"),
       run("snapshot", "restore", "x", "--prefix", "p"),

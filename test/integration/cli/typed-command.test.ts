@@ -62,7 +62,7 @@ describe("the question before a healthy voter is removed", function () {
     return { asked: output.includes("[y/N]"), removed: removals > 0 };
   }
 
-  it("is asked of a typed command, and the answer decides", async () => {
+  it("is asked for a typed command, and the user's input decides", async () => {
     expect(await typed("balsa member remove healthy")).to.deep.equal({ asked: true, removed: false });
     expect(await typed("balsa member remove healthy", "y")).to.deep.equal({ asked: true, removed: true });
   });

@@ -1,6 +1,6 @@
 /**
  * @module
- * The binary without a running node: what it refuses, in which words, and its exit codes.
+ * The binary without a running node: its usage errors, their wording, and its exit codes.
  */
 
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -45,12 +45,12 @@ function addressRefusals(data: readonly string[]): Readonly<Record<string, Refus
       code: 2,
       says: /^balsa: --http and --raft are the same address, 127\.0\.0\.1:8091\n$/,
     },
-    "an address that nobody could be told": {
+    "an address that cannot be advertised": {
       args: serve(...data, "--bootstrap", "--insecure", "--http", "0.0.0.0:8091"),
       code: 2,
       says: /--http 0\.0\.0\.0:8091 stands for every address.*--advertise-http host:port/,
     },
-    "an advertised address that nobody could dial": {
+    "an advertised address that cannot be dialled": {
       args: serve(...data, "--bootstrap", "--advertise-raft", "[::]:9091"),
       code: 2,
       says: /--advertise-raft \[::\]:9091 stands for every address/,
@@ -76,7 +76,7 @@ function tlsRefusals(data: readonly string[]): Readonly<Record<string, Refusal>>
       /--peer-tls-ca needs --peer-tls-cert and --peer-tls-key\n$/,
       ...["--peer-tls-ca", "ca.pem"],
     ),
-    "nodes' certificates without an authority": refusal(/--peer-tls-cert needs --peer-tls-ca/, ...peer),
+    "nodes' certificates without a CA": refusal(/--peer-tls-cert needs --peer-tls-ca/, ...peer),
     "an unknown mode of TLS": refusal(/--tls: "on" is none of off, both, required/, "--tls", "on"),
     "a key where its path belongs": refusal(
       /^balsa: --tls-key takes the path of a file, and was given what such a file holds\n$/,
@@ -165,7 +165,7 @@ describe("the binary", () => {
   after(() => rmSync(directory, { recursive: true, force: true }));
 
   for (const name of Object.keys(refusals())) {
-    it(`refuses ${name} in one clear line`, async () => {
+    it(`rejects ${name} in one clear line`, async () => {
       const refusal = refusals()[name];
       const { code, stdout, stderr } = await runCli(refusal?.args ?? []);
       expect(stderr).to.match(refusal?.says ?? /^$/);
@@ -207,7 +207,7 @@ describe("the binary", () => {
     }
   });
 
-  it("exits 1 with one line when no endpoint answers, saying what became of a write", async () => {
+  it("exits 1 with one line when no endpoint responds, and reports a write's outcome", async () => {
     const { server, port } = await occupyPort();
     await new Promise((resolve) => {
       server.close(resolve);

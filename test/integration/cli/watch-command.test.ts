@@ -8,7 +8,7 @@ import { after, before, describe, it } from "mocha";
 import { type BalsaNode, startNode } from "../../../src/cluster/index.ts";
 import { type CliEnd, runCli } from "../../support/cluster/run-cli.ts";
 
-/** Prints what it was given, and fails for the value `bad`. A signal does not keep it from that. */
+/** Prints its input, and fails for the value `bad`. A signal does not interrupt that. */
 const script = `
   process.on("SIGINT", () => undefined);
   const chunks = [];
@@ -51,7 +51,7 @@ describe("balsa watch with a command", function () {
     expect(end.code).to.be.oneOf([0, 130]);
   });
 
-  it("stops at a command that fails, and says how to begin with that change", async () => {
+  it("stops at a command that fails, and says how to resume from that change", async () => {
     const { revision: before } = await store.client.putAll({ "f/a": "good", "f/b": "bad", "f/c": "good" });
     const end = await watch(["f/", "--prefix", "--since", String(before - 1), ...command]);
     expect(end.code).to.equal(3);
@@ -60,28 +60,28 @@ describe("balsa watch with a command", function () {
     expect(again.stdout.toString()).to.equal(`put f/b ${before} bad\n`);
   });
 
-  it("goes on, or runs it again, when it is told so", async () => {
+  it("continues or retries, as configured", async () => {
     const { revision: before } = await store.client.putAll({ "g/a": "bad", "g/b": "good" });
     const args = ["g/", "--prefix", "--since", String(before - 1)];
     const both = `put g/a ${before} bad\nput g/b ${before} good\n`;
     const on = await watch([...args, "--on-failure", "continue", ...command], both);
     expect(on.stdout.toString()).to.equal(both);
-    expect(on.stderr).to.include("going on with the next change");
+    expect(on.stderr).to.include("continuing with the next change");
     const twice = `put g/a ${before} bad\n`.repeat(2);
     const again = await watch([...args, "--on-failure", "retry", ...command], twice);
     expect(again.stdout.toString()).to.equal(twice);
     expect(again.stderr).to.include("running it again in 1 s");
   });
 
-  it("gives the whole change as JSON when asked", async () => {
+  it("passes the complete change as JSON on request", async () => {
     const { revision } = await store.client.put("j", "1");
     const args = ["j", "--since", String(revision - 1), "--prev", "-o", "json", ...command];
     const end = await watch(args, `put j ${revision} {`);
     expect(JSON.parse(end.stdout.toString().slice(`put j ${revision} `.length))).to.include({ key: "j", value: "1" });
   });
 
-  it("says when nobody answers, and goes on trying", async () => {
-    const child = runCli(["watch", "a", "--endpoints", "127.0.0.1:1"], { interruptAfterErrors: /no node answers/ });
+  it("reports when no node responds, and keeps trying", async () => {
+    const child = runCli(["watch", "a", "--endpoints", "127.0.0.1:1"], { interruptAfterErrors: /no node responds/ });
     expect(await child).to.include({ code: 0 });
   });
 
@@ -90,7 +90,7 @@ describe("balsa watch with a command", function () {
     [["a", "--prev", "--", "true"], /--prev with a command needs -o json/],
     [["a", "-o", "table", "--", "true"], /-o table cannot be used with a command/],
   ] as const) {
-    it(`refuses with exit 2: balsa watch ${args.join(" ")}`, async () => {
+    it(`rejects with exit 2: balsa watch ${args.join(" ")}`, async () => {
       const { code, stderr } = await watch(args);
       expect(stderr).to.match(says);
       expect(code).to.equal(2);

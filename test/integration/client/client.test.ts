@@ -1,6 +1,6 @@
 /**
  * @module
- * The client against three nodes in this process: every operation, and what becomes of calls when nodes go.
+ * The client against three nodes in this process: every operation, and calls during node failures.
  */
 
 import { expect } from "chai";
@@ -26,7 +26,7 @@ describe("the client of three nodes", () => {
     await cluster.close();
   });
 
-  it("compares and sets, and says what stands in the way", async () => {
+  it("compares and sets, and reports the conflict", async () => {
     const { modRevision } = await client.put("cas", "1", { condition: "absent" });
     expect(await failureOf(client.put("cas", "2", { condition: "absent" }))).to.include({
       code: "PRECONDITION_FAILED",
@@ -91,7 +91,7 @@ describe("the client of three nodes", () => {
     expect(await failureOf(client.compact(revision))).to.include({ code: "COMPACTED" });
   });
 
-  it("keeps leases alive, lists them, and lets them end with their keys", async () => {
+  it("keeps leases alive, lists them, and lets them expire with their keys", async () => {
     const { lease: own } = await client.put("ttl", "1", { ttlMs: 1_000 });
     const held = await client.leases.hold(1_000);
     await client.put("leased", "1", { lease: held.id });
@@ -107,7 +107,7 @@ describe("the client of three nodes", () => {
     expect(await failureOf(client.leases.keepAlive(held.id))).to.include({ code: "LEASE_NOT_FOUND" });
   });
 
-  it("takes a free lock, and what it protects refuses whoever holds it no more", async () => {
+  it("acquires a free lock, whose fence rejects a former holder", async () => {
     const lock = await client.lock("a b", { waitMs: 0 });
     const write = { if: [lock.held], then: [{ put: { key: "protected", value: "1" } }] };
     expect((await client.txn(write)).succeeded).to.equal(true);
@@ -117,7 +117,7 @@ describe("the client of three nodes", () => {
     expect(next.fence).to.be.above(lock.fence);
   });
 
-  it("hands a lock on in the order in which it was asked for", async () => {
+  it("passes a lock on in request order", async () => {
     const order: number[] = [];
     const first = await client.lock("queue");
     const rest = Array.from({ length: 3 }, async () => {

@@ -18,7 +18,7 @@ import { expectedOf, runScenario } from "../../support/cluster/fetch-scenario.ts
 
 const built = new URL("../../../", import.meta.url);
 
-/** The page that a browser opens: it runs the scenario, and posts what came of it to where it came from. */
+/** The page that a browser opens. It runs the scenario, and posts the result back to its server. */
 function pageFor(endpoint: string): string {
   return `<!doctype html><meta charset="utf-8"><script type="module">
     const post = (findings) => fetch("/findings", { method: "POST", body: JSON.stringify(findings) });
@@ -75,12 +75,12 @@ describe("the client over fetch", () => {
     expect(await runScenario(client, "node")).to.deep.equal(expectedOf("node"));
   });
 
-  it("refuses the only keys that no URL can name", async () => {
+  it("rejects the only keys that no URL can name", async () => {
     await using client = new BalsaClient({ endpoints: [node.httpUrl] });
     expect(await client.put("..", "1").catch((cause: unknown) => cause)).to.include({ code: "BAD_REQUEST" });
   });
 
-  it("works in a browser that may come from another origin", async function () {
+  it("works in a browser on another origin", async function () {
     const browser = ["chromium", "google-chrome", "chrome"].find((name) => spawnSync(name, ["--version"]).status === 0);
     if (browser === undefined) return this.skip();
     this.timeout(60_000);
@@ -89,7 +89,7 @@ describe("the client over fetch", () => {
       onFindings = resolve;
     });
     const flags = ["--headless", "--no-sandbox", "--disable-gpu", "--disable-background-networking", "--no-first-run"];
-    // It asks nobody but this machine.
+    // Keeps the browser from contacting other machines.
     flags.push("--disable-component-update", "--host-resolver-rules=MAP * ~NOTFOUND , EXCLUDE 127.0.0.1");
     const running = spawn(browser, [...flags, `--user-data-dir=${profile}`, origin], { stdio: "ignore" });
     try {

@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
 import { type Cluster, startCluster } from "../../../src/cluster/index.ts";
 
-describe("a write that a node has answered", function () {
+describe("a write that a node has acknowledged", function () {
   this.timeout(60_000);
   let cluster: Cluster | undefined;
 

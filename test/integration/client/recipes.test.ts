@@ -54,7 +54,7 @@ describe("a lease that is held", () => {
     expect(store.leases.size).to.equal(0);
   });
 
-  it("is lost when the cluster has ended it", async () => {
+  it("is lost when the cluster has revoked it", async () => {
     await using lease = await client.leases.hold(1_000);
     store.endLease(lease.id);
     expect(await fired(lease.lost))
@@ -63,7 +63,7 @@ describe("a lease that is held", () => {
     expect(lease.remainingMs).to.equal(0);
   });
 
-  it("is lost after its TTL when nobody answers, and not before", async () => {
+  it("is lost after its TTL when no node responds, and not before", async () => {
     const clock = useFakeClock();
     await using lease = await client.leases.hold(1_000);
     store.deaf = true;
@@ -78,7 +78,7 @@ describe("a lease that is held", () => {
 });
 
 describe("a lock", () => {
-  it("goes from holder to holder in the order in which they came, each with a higher fence", async () => {
+  it("passes between holders in order of arrival, each with a higher fence", async () => {
     const held: number[] = [];
     const first = await client.lock("a");
     const waiting = [];
@@ -100,12 +100,12 @@ describe("a lock", () => {
     expect(store.keys.size).to.equal(0);
   });
 
-  it("wakes nobody but the next in line", async () => {
+  it("wakes only the next waiter", async () => {
     const first = await client.lock("a");
     const waiting = [client.lock("a")];
     await untilTrue("a second place in the queue", () => store.keys.size === 2);
     waiting.push(client.lock("a"));
-    // Each holder watches its own key besides.
+    // Each holder also watches its own key.
     await untilTrue("3 watches", () => store.watched.length === 3);
     expect(store.watched).to.deep.equal([first.key, first.key, "balsa/lock/a/2"]);
     await first.release();
@@ -116,7 +116,7 @@ describe("a lock", () => {
     await (await waiting[1])?.release();
   });
 
-  it("is not given to one whose predecessor only gave up waiting", async () => {
+  it("is not granted to a waiter whose predecessor only stopped waiting", async () => {
     const first = await client.lock("a");
     const impatient = client.lock("a", { waitMs: 1_000 }).catch((cause: unknown) => cause);
     await untilTrue("2 watches", () => store.watched.length === 2);
@@ -136,7 +136,7 @@ describe("a lock", () => {
     await (await waiting).release();
   });
 
-  it("is taken by nobody who stopped waiting, and leaves no place behind", async () => {
+  it("is not acquired by a caller that stopped waiting, which leaves no key behind", async () => {
     const first = await client.lock("a");
     const ending = new AbortController();
     const reason = new Error("enough");
@@ -148,7 +148,7 @@ describe("a lock", () => {
     await first.release();
   });
 
-  it("is lost with its lease, also while it waits", async () => {
+  it("is lost with its lease, even while it waits", async () => {
     const first = await client.lock("a", { ttlMs: 1_000 });
     const waiting = client.lock("a", { ttlMs: 1_000 }).catch((cause: unknown) => cause);
     await untilTrue("2 watches", () => store.watched.length === 2);
@@ -161,7 +161,7 @@ describe("a lock", () => {
     expect(first.held).to.deep.equal({ key: first.key, target: "createRevision", op: "=", operand: first.fence });
   });
 
-  it("is lost when somebody deletes its key, and its lease is given back", async () => {
+  it("is lost when its key is deleted, and its lease is revoked", async () => {
     const lock = await client.lock("a");
     const leadership = await client.elect("e", { value: "one" });
     await leadership.proclaim("uno");
@@ -177,7 +177,7 @@ describe("a lock", () => {
     await untilTrue("the end of both leases", () => store.leases.size === 0);
   });
 
-  it("of one name is not that of another that begins with it", async () => {
+  it("is independent of a lock whose name starts with its name", async () => {
     await using one = await client.lock("a");
     await using other = await client.lock("a/b", { waitMs: 0 });
     expect(other.key).to.equal("balsa/lock/a%2Fb/2");
@@ -186,7 +186,7 @@ describe("a lock", () => {
 });
 
 describe("an election", () => {
-  it("tells who leads, what it proclaims, and who comes next", async () => {
+  it("reports the leader, its proclaimed value, and its successor", async () => {
     expect(await client.leaderOf("e")).to.equal(undefined);
     const first = await client.elect("e", { value: "one" });
     const second = client.elect("e", { value: "two" });
@@ -204,7 +204,7 @@ describe("an election", () => {
     expect((await client.leaderOf("e"))?.fence).to.equal(leadership.fence);
   });
 
-  it("lets nobody proclaim who leads no more", async () => {
+  it("does not let a former leader proclaim", async () => {
     const first = await client.elect("e", { value: "one" });
     await first.resign();
     const refused = await first.proclaim("still me").catch((cause: unknown) => cause);
@@ -220,11 +220,11 @@ describe("a program with a lock", () => {
     ["a listener", "await new Promise((resolve) => lock.lost.addEventListener('abort', resolve));"],
     ["onabort", "await new Promise((resolve) => { lock.lost.onabort = resolve; });"],
   ] as const) {
-    it(`runs until the lock is lost that it waits for by ${how}`, async () => {
+    it(`keeps running while it waits by ${how} for the lock to be lost`, async () => {
       const body = `${answersWhileItRuns} ${take} ${wait} console.log(lock.lost.reason.code);`;
       const program = startProgram(node.endpoint, body);
       const key = "balsa/lock/a/1";
-      // Until its watch has a connection, that keeps the program running.
+      // Until the watch has a connection, connecting keeps the program running.
       await untilTrue("a lock that is watched", () => program.printed() !== "" && store.watched.includes(key));
       expect(await stillRuns(program.child)).to.equal(true);
       store.deleteKey(key);
@@ -232,7 +232,7 @@ describe("a program with a lock", () => {
     });
   }
 
-  it("ends although it holds the lock, and when it is released although somebody listens", async () => {
+  it("exits although it holds the lock, and after a release although it has a listener", async () => {
     expect(await runProgram(node.endpoint, take)).to.include({ code: 0, stderr: "" });
     store.endLease("1");
     const fetching = `${take} await (await fetch(${JSON.stringify(node.endpoint)}, { signal: lock.lost })).text();`;

@@ -8,8 +8,8 @@ interface Status {
   readonly members: readonly { readonly id: string; readonly role: string }[];
 }
 
-/** An answer about the cluster is true wherever the next question is asked. */
-describe("what all nodes say right after an answer", function () {
+/** A response about the cluster holds on whichever node gets the next request. */
+describe("right after a response, all nodes agree on", function () {
   this.timeout(60_000);
   let cluster: Cluster;
 
@@ -25,7 +25,7 @@ describe("what all nodes say right after an answer", function () {
     return (await (await fetch(`${node.httpUrl}/status`)).json()) as Status;
   }
 
-  it("is who leads, whichever node was asked to hand leadership over", async () => {
+  it("the leader, whichever node got the transfer request", async () => {
     for (let round = 0; round < 12; round++) {
       const leader = await cluster.leader();
       const others = cluster.nodes.filter(({ id }) => id !== leader.id);
@@ -42,7 +42,7 @@ describe("what all nodes say right after an answer", function () {
     }
   });
 
-  it("is who belongs to it", async () => {
+  it("the members", async () => {
     for (let round = 0; round < 3; round++) {
       const { id } = await cluster.add();
       const roleOf = ({ members }: Status): string | undefined => members.find((member) => member.id === id)?.role;

@@ -1,6 +1,6 @@
 /**
  * @module
- * When a watch begins and ends, what waits in it, and whether it keeps a program running.
+ * When a watch starts and ends, what it buffers, and whether it keeps a program running.
  */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
@@ -21,7 +21,7 @@ const open: { close(): unknown }[] = [];
 /** Shows what the client has sent, and how far it has read. */
 class SeenTransport extends NodeTransport {
   readonly methods: string[] = [];
-  /** Of the last answer. */
+  /** The body of the last response. */
   body: IncomingMessage | undefined;
 
   override async request(asked: TransportRequest): Promise<TransportAnswer> {
@@ -64,7 +64,7 @@ afterEach(async () => {
 describe("a watch", () => {
   const fakeClock = fakeClocks();
 
-  it("begins when it is called, and says after which revision", async () => {
+  it("starts when it is called, and reports its start revision", async () => {
     const { node, client } = await start((_, response) => begin(response).write(put(6)));
     const changes = client.watch({ prefix: "p/" });
     expect(await changes.started).to.equal(5);
@@ -86,7 +86,7 @@ describe("a watch", () => {
     const changes = client.watch({ prefix: "p/" });
     const written = client.put("p/a", "v");
     const held = await until("the request of the watch", () => watching);
-    // A node that takes its time.
+    // A slow node.
     clock.tick(900);
     await new Promise(setImmediate);
     expect(transport.methods).to.deep.equal(["GET"]);
@@ -103,7 +103,7 @@ describe("a watch", () => {
     expect(await client.watch({ key: "a" }).started).to.equal(8);
   });
 
-  it("leaves a node that says nothing for longer than the state may be old", async () => {
+  it("leaves a node that is silent for longer than the allowed state age", async () => {
     const { node, client } = await start((asked, response) => {
       begin(response);
       if (asked.headers["last-event-id"] !== undefined) response.write(put(6));
@@ -133,7 +133,7 @@ describe("a watch", () => {
     await untilTrue("the end of both streams", () => closed === 2);
   });
 
-  it("gives nothing more once it has ended, although more had come", async () => {
+  it("yields nothing after it has ended, even if more had arrived", async () => {
     const { client } = await start((_, response) => begin(response).write(put(6) + put(7) + put(8)));
     const ended = client.watch({ prefix: "p/" });
     const next = ended.next().then(async ({ value }) => {
@@ -141,7 +141,7 @@ describe("a watch", () => {
       return value;
     });
     expect(await next).to.include({ revision: 6 });
-    await new Promise((resolve) => setImmediate(resolve)); // What came in the same block is taken in by then.
+    await new Promise((resolve) => setImmediate(resolve)); // Events of the same chunk are buffered by then.
     expect(await ended.next()).to.deep.equal({ done: true, value: undefined });
     const ending = new AbortController();
     const aborted = client.watch({ prefix: "p/" }, { signal: ending.signal });
@@ -151,7 +151,7 @@ describe("a watch", () => {
     expect(await aborted.next()).to.deep.equal({ done: true, value: undefined });
   });
 
-  it("fails at next, and to who awaits its start; a failure that nobody asks for is none", async () => {
+  it("fails at next and for callers that await its start, without an unhandled rejection", async () => {
     const { node, client } = await start((_, response) => problem(response, 410, "COMPACTED", "not-applied"));
     const changes = client.watch({ key: "a" }, { since: 1 });
     const failed = await changes.started.catch((cause: unknown) => cause);
@@ -173,7 +173,7 @@ describe("a watch", () => {
     expect(await failed).to.include({ code: "CONNECTION_LOST", message: 'watch({ key: "a" }): this client is closed' });
   });
 
-  it("takes in no more than a part while nobody reads it, and loses nothing", async () => {
+  it("buffers a bounded amount while it is not read, and loses nothing", async () => {
     const count = 2_000;
     let written = 0;
     const { client, transport } = await start((_, response) => {
@@ -188,7 +188,7 @@ describe("a watch", () => {
     });
     const changes = client.watch({ prefix: "p/" });
     await changes.started;
-    // Between two rounds of the event loop, a client that still reads has taken all that came.
+    // Between two event-loop iterations, a client that still reads has consumed everything.
     await new Promise(setImmediate);
     await untilTrue("a connection that is not read", () => transport.body?.socket.isPaused() === true);
     expect(transport.body?.socket.bytesRead).to.be.within(4 * 1024 * 1024, 5 * 1024 * 1024);
@@ -198,7 +198,7 @@ describe("a watch", () => {
     }
   });
 
-  it("passes over events of a kind that it does not know, whose id was there before", async () => {
+  it("skips events of an unknown kind that repeat an earlier id", async () => {
     const quiet = 'id: 9\n\nid: 9\nevent: progress\ndata: {"revision":9}\n\n';
     let streams = 0;
     const { node, client } = await start((_, response) => {
@@ -212,7 +212,7 @@ describe("a watch", () => {
 });
 
 describe("a program with a watch", () => {
-  it("ends when nobody reads it, whether there is a node or not", async () => {
+  it("exits when the watch is not read, with or without a node", async () => {
     const { node } = await start((_, response) => begin(response));
     const begun = "const changes = client.watch({ key: 'a' }); await changes.started; console.log('begun');";
     expect(await runProgram(node.endpoint, begun)).to.deep.equal({ code: 0, stdout: "begun\n", stderr: "" });
@@ -220,7 +220,7 @@ describe("a program with a watch", () => {
     expect(await runProgram(await unusedEndpoint(), alone)).to.include({ code: 0, stdout: "called\n", stderr: "" });
   });
 
-  it("runs as long as somebody waits for a change", async () => {
+  it("runs as long as it waits for a change", async () => {
     let watching: ServerResponse | undefined;
     const { node } = await start((_, response) => {
       watching = begin(response);

@@ -14,7 +14,7 @@ interface Seen {
 /** An EventSource, and the puts that it has seen. */
 class Follower {
   readonly seen: Seen[] = [];
-  /** Resolves once it knows from where to resume. */
+  /** Resolves once it has a position to resume from. */
   readonly placed: Promise<void>;
   readonly #source: EventSource;
 
@@ -94,7 +94,7 @@ describe("watches of three nodes", function () {
     }
   });
 
-  it("begin on any node right after what was written on another", async () => {
+  it("start on any node right after a write on another", async () => {
     const [one, two] = cluster.nodes;
     if (one === undefined || two === undefined) throw new RangeError("two nodes");
     for (let round = 0; round < 60; round++) {
@@ -110,7 +110,7 @@ describe("watches of three nodes", function () {
     }
   });
 
-  it("end for a reader that is too slow, and go on where it was told", async () => {
+  it("end for a reader that is too slow, and resume at the reported revision", async () => {
     const [node] = cluster.nodes;
     if (node === undefined) throw new RangeError("a node");
     const port = Number(new URL(node.httpUrl).port);
@@ -120,7 +120,7 @@ describe("watches of three nodes", function () {
     await slow.until("\n\n");
     slow.socket.pause();
     let last = first.revision;
-    // Each byte of such a value takes six in JSON: what is written is little, what is streamed is more than sockets hold.
+    // Each byte of this value takes six in JSON, so small writes stream more than the sockets can buffer.
     const value = "\u0001".repeat(60_000);
     for (let at = 0; at < 40; at++) last = (await node.client.put("large", `${at}${value}`)).modRevision;
     const fresh = await node.client.get("large", { level: "stale" });

@@ -1,6 +1,6 @@
 /**
  * @module
- * The client's session on a real cluster: each write is executed once, also when the leader dies, and leaves no
+ * The client's session on a real cluster: each write is executed once, even when the leader dies, and leaves no
  * idempotency key.
  */
 
@@ -12,7 +12,7 @@ import { until } from "../../support/until.ts";
 const writes = 1_000;
 const keys = 10;
 
-describe("a client that writes much", () => {
+describe("a client with many writes", () => {
   let cluster: Cluster;
   let client: BalsaClient;
 
@@ -33,7 +33,7 @@ describe("a client that writes much", () => {
     return { keys: storage["idempotencyKeys"] ?? Number.NaN, sessions: storage["writeSessions"] ?? Number.NaN };
   }
 
-  it("numbers its writes in a session, once all members know sessions", async () => {
+  it("numbers its writes in a session, once all members support sessions", async () => {
     await until("the client has a session", async () => {
       await client.put("warm", "up");
       return (await remembered()).sessions === 1 ? true : undefined;

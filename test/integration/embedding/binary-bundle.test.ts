@@ -7,7 +7,7 @@ import { describe, it } from "mocha";
 import { binaryPath } from "../../../src/cluster/package-files.ts";
 import { cleansUp, temporaryDirectory } from "../../unit/storage/state/support.ts";
 
-/** What the binary runs in a `dist` with these files, each written at its second. */
+/** What the binary runs in a `dist` with these files, each with its modification time in seconds. */
 async function programWith(seconds: Readonly<Record<string, number>>): Promise<string> {
   const dist = await temporaryDirectory();
   const main = join(dist, "src/cli/main.js");
@@ -29,12 +29,12 @@ describe("what the binary runs", () => {
   const module = "src/cli/command/program.js";
   const compiled = "src/cli/tsconfig.tsbuildinfo";
 
-  it("is its bundle, as packages have it, and as the whole build leaves it", async () => {
+  it("is its bundle in a package and after a full build", async () => {
     expect(await programWith({ [module]: 2, [bundle]: 1 })).to.equal(bundle);
     expect(await programWith({ [module]: 1, [compiled]: 2, [bundle]: 2 })).to.equal(bundle);
   });
 
-  it("is its modules where only the compiler ran, or ran last", async () => {
+  it("is its modules when only the compiler ran, or ran last", async () => {
     expect(await programWith({ [module]: 1, [compiled]: 1 })).to.equal(module);
     expect(await programWith({ [module]: 1, [bundle]: 2, [compiled]: 3 })).to.equal(module);
   });

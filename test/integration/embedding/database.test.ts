@@ -11,7 +11,7 @@ await startNode().then((node) => node.close(), (cause) => console.log(cause.name
 
 describe("a node without LevelDB's binary", () => {
   it("says what is missing and how to get it, in one line", async () => {
-    // Where LevelDB then looks for its binaries: they are all missing, as on a platform that has none.
+    // LevelDB looks for its binaries in this empty directory, as on a platform that has none.
     const empty = mkdtempSync(join(tmpdir(), "balsa-no-binary-"));
     const stdout = await new Promise<string>((resolve, reject) => {
       execFile(

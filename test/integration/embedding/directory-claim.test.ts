@@ -66,7 +66,7 @@ describe("a node's data directory", function () {
     expect(await node.client.getText("a")).to.equal("1");
   });
 
-  it("is not at rest while an older release holds LevelDB's lock, and takes no node while a command uses it", async () => {
+  it("counts as in use while an older release holds LevelDB's lock, and admits no node while a command uses it", async () => {
     mkdirSync(join(data, "log"), { recursive: true });
     const module = new URL("../../../src/storage/log/directory-lock.js", import.meta.url).href;
     await whileRunning(
@@ -79,7 +79,7 @@ describe("a node's data directory", function () {
     expect(String(failure)).to.equal(`StartError: another process uses ${data}`);
   });
 
-  it("takes no restore if a node has started on it while the backup was verified", async () => {
+  it("rejects a restore if a node has started on it while the backup was verified", async () => {
     await using source = await startNode();
     await source.ready();
     const backup = join(parent, "backup.balsa");

@@ -72,9 +72,9 @@ describe("balsa serve under ulimit -n 256", function () {
     expect(line).to.include("ulimit -n");
   });
 
-  it("lets connections that ask for nothing make room for one that does", async () => {
+  it("evicts idle connections for one that sends a request", async () => {
     const mute = await openMany();
-    // Those that are new yet may be about to ask, and are spared.
+    // New connections may be about to send a request, so they are spared.
     await until("a place for who asks", async () => {
       const reply = await ask(port, "PUT", "/key/a", { body: "x" });
       if (reply.status === 204) return true;
@@ -84,14 +84,14 @@ describe("balsa serve under ulimit -n 256", function () {
     for (const { socket } of mute) socket.destroy();
   });
 
-  it("goes on with the clients that it has, and tells others that it has enough", async () => {
+  it("keeps serving its existing clients, and tells others that it is full", async () => {
     const connections = await openMany();
     const request = (method: string, path: string): string => `${method} ${path} HTTP/1.1\r\nHost: localhost\r\n\r\n`;
     const read = request("GET", "/key/none");
     for (const { socket } of connections) if (!socket.destroyed) socket.write(read);
     await Promise.all(connections.map((one) => Promise.race([one.until("}"), one.closed()]).catch(() => "")));
     const served = connections.filter(({ received }) => received.startsWith("HTTP/1.1 404 "));
-    // Some places may be free yet: of connections that made room before they had asked, and of those of the test before.
+    // Some slots may still be free: those of evicted connections, and those of the previous test.
     const next = async (): Promise<RawConnection> => {
       const one = new RawConnection(port);
       one.socket.write(read);

@@ -11,7 +11,7 @@ const program = fileURLToPath(new URL("../../support/cluster/iterating-program.j
 const runs = 3;
 const options = { encoding: "utf8", timeout: 20_000, killSignal: "SIGKILL" } as const;
 
-describe("main's handle on a state whose threads were making iterators", () => {
+describe("the main thread's LevelDB handle on a state whose threads were creating iterators", () => {
   let directory: string;
 
   beforeEach(async () => {

@@ -20,7 +20,7 @@ describe("a node inside a program", () => {
 
   beforeEach(async () => {
     directory = await mkdtemp(join(tmpdir(), "balsa-library-"));
-    // Its own: some tests look at what is left there, and other processes have theirs.
+    // A private temporary directory: some tests check what is left in it, and other processes use the shared one.
     process.env["TMPDIR"] = directory;
   });
 
@@ -68,13 +68,13 @@ describe("a node inside a program", () => {
     expect(textOf(await third.client.get("kept"))).to.equal("2");
   });
 
-  it("does not begin a cluster on an empty directory that was named, and says what to do", async () => {
+  it("does not bootstrap a cluster in an empty directory that was named, and says what to do", async () => {
     const failure = await failureOf(startNode({ data: directory }));
     expect(failure).to.be.instanceOf(StartError);
     expect(String(failure)).to.contain("was not told how to begin");
   });
 
-  it("begins no second cluster where one answers at the address that it is to tell others", async () => {
+  it("bootstraps no second cluster when one responds at its advertised address", async () => {
     await using node = await startNode();
     await node.ready();
     const advertiseHttp = new URL(node.httpUrl).host;
@@ -96,7 +96,7 @@ describe("a node inside a program", () => {
     expect(made).to.deep.equal([]);
   });
 
-  it("refuses a pace at which no cluster can live, and faults of actors that it has not", async () => {
+  it("rejects unworkable timing, and faults for unknown actors", async () => {
     const before = await readdir(tmpdir());
     for (const wrong of [{ tickMs: -1 }, { tickMs: 0.5 }, { electionTimeoutTicks: 0 }, { electionTimeoutTicks: NaN }]) {
       const failure = await failureOf(startNode(wrong));
@@ -112,7 +112,7 @@ describe("a node inside a program", () => {
     expect(await failureOf(node.crash("nobody" as "log"))).to.be.instanceOf(RangeError);
   });
 
-  it("is crashed at once although an actor of its stands still", async () => {
+  it("crashes at once although one of its actors is stalled", async () => {
     const node = await startNode();
     await node.stall("store", 60_000);
     await node.crash();
@@ -126,7 +126,7 @@ describe("a node inside a program", () => {
 });
 
 describe("a cluster inside a program", () => {
-  it("loses a node with any of its actors, says which, and lives on", async () => {
+  it("loses a node when any of its actors fails, reports which, and continues", async () => {
     await using cluster = await startCluster({ tickMs: 50 });
     for (const actor of ["ingress", "raft", "log", "store"] as const) {
       const leader = await cluster.leader();
@@ -145,13 +145,13 @@ describe("a cluster inside a program", () => {
     }
   }).timeout(60_000); // Four elections and four restarts.
 
-  it("starts none or all, and refuses sizes that make no sense", async () => {
+  it("starts all nodes or none, and rejects invalid sizes", async () => {
     expect(await failureOf(startCluster({ nodes: 0 }))).to.be.instanceOf(RangeError);
     expect(await failureOf(startCluster({ nodes: 10 }))).to.be.instanceOf(RangeError);
     expect(await failureOf(startCluster({ nodes: 2, valueBytesMax: 2 ** 30 }))).to.be.instanceOf(StartError);
   });
 
-  it("hands its log lines to whoever asked for them, by node", async () => {
+  it("passes its log lines to the program's logger, by node", async () => {
     const heard = new Set<string>();
     await using cluster = await startCluster({ nodes: 2, log: (id, { message }) => heard.add(`${id}: ${message}`) });
     const leader = await cluster.leader();
@@ -163,7 +163,7 @@ describe("a cluster inside a program", () => {
 describe("the links between the nodes of a program", () => {
   const ids = ["n1", "n2", "n3", "n4"];
 
-  it("are cut between groups, the unnamed being one group together", () => {
+  it("can be cut between groups, where unlisted nodes form one group", () => {
     const links = new NodeLinks();
     links.partition([["n1"], ["n2"]]);
     expect(links.cutsOf("n1", ids)).to.deep.equal({ to: ["n2", "n3", "n4"], from: ["n2", "n3", "n4"] });
@@ -173,7 +173,7 @@ describe("the links between the nodes of a program", () => {
     expect(() => links.partition([["n1"], ["n1"]])).to.throw(RangeError);
   });
 
-  it("are cut in one direction beside that, until all are mended", () => {
+  it("can also be cut in one direction, until all are healed", () => {
     const links = new NodeLinks();
     links.partition([["n4"]]);
     links.cut("n1", "n2");

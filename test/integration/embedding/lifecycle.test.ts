@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, it } from "mocha";
 import { type BalsaNode, type Cluster, startCluster, startNode } from "../../../src/cluster/index.ts";
 import { failureOf } from "../../support/until.ts";
 
-describe("the life of a node inside a program", () => {
+describe("the lifecycle of a node inside a program", () => {
   const temporary = process.env["TMPDIR"];
   let directory: string;
 
@@ -47,7 +47,7 @@ describe("the life of a node inside a program", () => {
     expect((await second.client.get("still"))?.value).to.deep.equal(new TextEncoder().encode("there"));
   });
 
-  it("begins on the same directory after a start that failed", async () => {
+  it("starts on the same directory after a failed start", async () => {
     const data = join(directory, "data");
     await using other = await startNode();
     const http = new URL(other.httpUrl).host;
@@ -74,8 +74,8 @@ describe("the life of a node inside a program", () => {
   });
 });
 
-describe("the life of a cluster inside a program", () => {
-  it("ends while a node starts, and that start is refused", async () => {
+describe("the lifecycle of a cluster inside a program", () => {
+  it("ends while a node starts, and that start is rejected", async () => {
     const cluster = await startCluster({ nodes: 1 });
     const adding = failureOf(cluster.add());
     const restarting = failureOf(cluster.restart("n1"));
@@ -128,7 +128,7 @@ describe("faults that are misspelt", () => {
     await cluster.close();
   });
 
-  it("are refused with what to write, by nodes and clusters", async () => {
+  it("are rejected with the correct spelling, by nodes and clusters", async () => {
     const loose = cluster as unknown as Record<string, (...given: unknown[]) => Promise<unknown>>;
     const looseNode = node as unknown as Record<string, (...given: unknown[]) => Promise<unknown>>;
     const refused: readonly (readonly [Promise<unknown> | undefined, string])[] = [

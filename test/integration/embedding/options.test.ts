@@ -11,7 +11,7 @@ import { openDataDirectory } from "../../../src/storage/directory/data-directory
 import { failureOf } from "../../support/until.ts";
 import { warningsDuring } from "../../support/warnings.ts";
 
-/** As plain JavaScript passes them, where no compiler looks. */
+/** Options as plain JavaScript passes them, without type checks. */
 type Loose = Readonly<Record<string, unknown>>;
 
 describe("the options of startNode", () => {
@@ -36,7 +36,7 @@ describe("the options of startNode", () => {
     return (failure as Error).message;
   }
 
-  it("are refused when misspelt, where data would be lost or exposed", async () => {
+  it("are rejected when misspelt, where data would be lost or exposed", async () => {
     const meant: readonly (readonly [Loose, string])[] = [
       [{ dta: "./d" }, "data"],
       [{ dataDir: "./d" }, "data"],
@@ -55,7 +55,7 @@ describe("the options of startNode", () => {
     }
   });
 
-  it("take bounds of caches as whole numbers of bytes, and times as numbers", async () => {
+  it("accept cache limits as whole numbers of bytes, and durations as numbers", async () => {
     for (const bounds of [
       { bytesMax: 1.5 },
       { bytesMax: "100" },
@@ -66,13 +66,13 @@ describe("the options of startNode", () => {
       expect(await refusalOf({ caches: { thumbnails: { load: () => "", ...bounds } } })).to.contain("caches is");
   });
 
-  it("are refused when they would protect the store, and there is no such protection", async () => {
+  it("are rejected when they request a protection that does not exist", async () => {
     for (const name of ["password", "token", "auth"]) {
       expect(await refusalOf({ [name]: "secret" })).to.contain(`does not take ${name}, which would protect nothing`);
     }
   });
 
-  it("are refused when their value is of the wrong kind, each by its name", async () => {
+  it("are rejected when their value is of the wrong kind, each by its name", async () => {
     const wrong: StartOptions | Loose = {
       id: "no id",
       http: 8091,
@@ -103,7 +103,7 @@ describe("the options of startNode", () => {
     }
   });
 
-  it("are refused inside of begin too", async () => {
+  it("are rejected inside of begin too", async () => {
     expect(await refusalOf({ begin: { kind: "boot" } })).to.match(
       /^begin is an object, and has to be \{ kind: "bootstrap"/,
     );
@@ -112,7 +112,7 @@ describe("the options of startNode", () => {
     expect(await refusalOf({ begin: learner })).to.contain('begin.learner is "no", and has to be true or false');
   });
 
-  it("are refused inside of tls too", async () => {
+  it("are rejected inside of tls too", async () => {
     const files = { cert: "node.pem", key: "node.key" };
     const wrong: readonly (readonly [Loose, string])[] = [
       [{ tls: { cert: "node.pem" } }, "tls.key is undefined, and has to be the path of a PEM file"],
@@ -131,12 +131,12 @@ describe("the options of startNode", () => {
     }
   });
 
-  it("are refused when data is undefined beside a beginning: its variable is not set", async () => {
+  it("are rejected when data is undefined alongside begin, as with an unset variable", async () => {
     const failure = await refusalOf({ data: process.env["NOT_SET"], begin: { kind: "bootstrap" } });
     expect(failure).to.contain("data is undefined, and has to be the path of a directory");
   });
 
-  it("are named as a program writes them, in what is refused later", async () => {
+  it("are named as a program writes them in later errors", async () => {
     const outside = await failureOf(startNode({ http: "192.0.2.1:0" }));
     expect(String(outside)).to.contain('http is "192.0.2.1:0"').and.contain("set insecure: true");
     const empty = await failureOf(startNode({ data: join(directory, "empty") }));
@@ -181,7 +181,7 @@ describe("the options of startCluster", () => {
     expect(existsSync(data)).to.equal(false);
   });
 
-  it("are refused when misspelt or of the wrong kind, as those of a node", async () => {
+  it("are rejected when misspelt or of the wrong kind, as those of a node", async () => {
     const refused: readonly (readonly [unknown, string])[] = [
       [3, "startCluster takes its options as an object, as { nodes: 3 }, not 3"],
       [{ dir: "./d" }, "startCluster does not take dir"],

@@ -36,7 +36,7 @@ describe("nodes on full disks", function () {
     await cluster?.end();
   });
 
-  /** The leader first. */
+  /** The nodes with their disks, the leader first. */
   async function places(): Promise<{ node: NodeProcess; disk: SmallDisk }[]> {
     if (cluster === undefined) throw new RangeError("there is no cluster");
     const leader = await cluster.leader();
@@ -47,7 +47,7 @@ describe("nodes on full disks", function () {
   const answers = (node: NodeProcess, status: number, method: string, path: string, body?: string): Promise<true> =>
     eventually(`${status}`, async () => ((await ask(node, method, path, body)) === status ? true : undefined));
 
-  it("refuse new data and nothing else, and take it again once there is space", async () => {
+  it("reject only new data, and accept it again once there is space", async () => {
     const all = await places();
     for (const { node } of all) await answers(node, 204, "PUT", `/key/of-${node.addresses.id}`, "1");
     for (const { disk } of all) disk.leave(24);
@@ -65,13 +65,13 @@ describe("nodes on full disks", function () {
     for (const { node } of all) await answers(node, 204, "PUT", "/key/new", "1");
   });
 
-  it("let the others go on while one has no room, and it catches up by itself", async () => {
+  it("continue while one node has no free space, and that node catches up by itself", async () => {
     const [leader, , last] = await places();
     if (leader === undefined || last === undefined) throw new RangeError("there are three nodes");
     last.disk.leave(8);
     await eventually("the leader knows", async () => {
       const { alarms } = await fetchJson(`${leader.node.url}/status`);
-      return JSON.stringify(alarms).includes(`without room for more entries: ${last.node.addresses.id}`) || undefined;
+      return JSON.stringify(alarms).includes(`without space for more entries: ${last.node.addresses.id}`) || undefined;
     });
     expect(await ask(leader.node, "PUT", "/key/behind", "1")).to.equal(204);
     expect(await ask(last.node, "GET", "/key/behind?level=stale")).to.equal(404);
@@ -84,7 +84,7 @@ describe("nodes on full disks", function () {
     if (leader === undefined || other === undefined) throw new RangeError("there are three nodes");
     await answers(leader.node, 204, "PUT", "/key/kept", "1");
     leader.disk.fill();
-    // Deletions are still taken, and have to be written.
+    // Deletions are still accepted, and have to be written.
     await eventually("it has ended", async () => {
       await ask(leader.node, "DELETE", `/key/${"x".repeat(4000)}`);
       return leader.node.output.includes("because its disk is full") || undefined;

@@ -19,7 +19,7 @@ describe("a cluster with lease reads", function () {
     await cluster.close();
   });
 
-  it("answers them on every node, and never by a lease that lapsed while the leader's raft thread stood still", async () => {
+  it("serves them on every node, and never under a lease that expired while the leader's raft thread was stalled", async () => {
     cluster = await startCluster({ nodes: 3, tickMs, leaseReads: true });
     const leader = await cluster.leader();
     await leader.client.put("a", "1");
@@ -34,7 +34,7 @@ describe("a cluster with lease reads", function () {
     for (const node of cluster.nodes) expect(await leaseRead(node, "a")).to.equal("2");
   });
 
-  it("goes on after the leader is killed, and after a node is started again", async () => {
+  it("continues after the leader is killed, and after a node restarts", async () => {
     cluster = await startCluster({ nodes: 3, tickMs, leaseReads: true });
     const leader = await cluster.leader();
     await leader.client.put("a", "1");

@@ -9,7 +9,7 @@ import { PeerNetwork } from "../../../scripts/prove/faults/peer-network.ts";
 import { leaderOf, Stage, type StagedNode, until } from "../../../scripts/stage/stage.ts";
 import { expectEqualStates } from "../../support/cluster/equal-states.ts";
 
-/** Resolves when so many more operations have been answered. */
+/** Resolves when `count` more operations have completed. */
 async function moreAnswers(clients: HistoryClients, count: number): Promise<void> {
   const answered = (): number => clients.recorded.filter(({ outcome }) => outcome === "ok").length;
   const wanted = answered() + count;

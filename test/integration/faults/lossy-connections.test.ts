@@ -1,7 +1,7 @@
 /**
  * @module
- * Writes of the client over connections that fail at any moment, against the real machine: whatever the client says of a
- * write is true, and none is executed twice.
+ * The client's writes over connections that fail at any time, against the real state machine. Every reported outcome is
+ * true, and no write is executed twice.
  */
 
 import { expect } from "chai";
@@ -28,10 +28,10 @@ const elevenMinutes = 11 * 60 * 1000;
 const moments = ["now", "withNext", "afterNext", "last"] as const;
 type Moment = (typeof moments)[number];
 
-/** Loses requests and answers, and delivers some requests late or twice. */
+/** Loses requests and responses, and delivers some requests late or twice. */
 class LossyTransport implements Transport {
   readonly protocols = ["http:"] as const;
-  /** Writes of a session whose answers were lost. */
+  /** The number of session writes whose responses were lost. */
   lostInSession = 0;
   readonly #inner = new NodeTransport();
   readonly #random: Random;
@@ -65,7 +65,7 @@ class LossyTransport implements Transport {
     this.#inner.close();
   }
 
-  /** Delivers what is still held, and resolves when nothing is on its way any more. */
+  /** Delivers the held requests, and resolves when none is in flight. */
   async settle(): Promise<void> {
     for (const { asked } of this.#held) this.#deliver(asked);
     this.#held.clear();
@@ -127,7 +127,7 @@ describe("a client whose connections fail", () => {
   });
 
   for (const seed of [1, 2, 3]) {
-    it(`has no write executed twice, and says what is true of each: seed ${seed}`, async () => {
+    it(`has no write executed twice, and reports true outcomes: seed ${seed}`, async () => {
       const transport = new LossyTransport(seed);
       const client = new StoreClient({ endpoints: [`127.0.0.1:${node.port}`], timeoutMs: 1_000 }, transport);
       for (let round = 0; round < rounds; round++) {

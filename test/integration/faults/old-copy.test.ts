@@ -14,7 +14,7 @@ import { failureOf, until, untilTrue } from "../../support/until.ts";
 const ids = ["n1", "n2", "n3"] as const;
 type Id = (typeof ids)[number];
 
-describe("an old copy of a data directory that is put back", function () {
+describe("a data directory that is replaced by an old copy", function () {
   this.timeout(60_000);
   let directory = "";
   let ports: readonly number[] = [];
@@ -61,12 +61,12 @@ describe("an old copy of a data directory that is put back", function () {
     return JSON.parse(readFileSync(join(directory, id, "witness.json"), "utf8")) as WitnessRecord;
   }
 
-  /** Entries of the log of `id` that `by` has on its disk as having been there. */
+  /** The last log index of `id` in the peer record on the disk of `by`. */
   function knownIndex(by: Id, id: Id): number {
     return recordOf(by).witnessed.find(({ nodeId }) => nodeId === id)?.reach.index ?? 0;
   }
 
-  it("costs nothing that was acknowledged, also with the leader gone and the third node behind", async () => {
+  it("loses no acknowledged write, even with the leader gone and the third node behind", async () => {
     await write("before");
     await end("n3");
     cpSync(join(directory, "n3"), join(directory, "copy"), { recursive: true });

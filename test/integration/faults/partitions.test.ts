@@ -5,7 +5,7 @@ import { BalsaClient, BalsaError, type BalsaNode, type Cluster, startCluster } f
 import { expectEqualStates } from "../../support/cluster/equal-states.ts";
 import { failureOf, until, untilTrue } from "../../support/until.ts";
 
-/** Elections within 0.5 to 1 s: quick, and not disturbed by the pauses of a machine that does other things too. */
+/** Elections take 0.5 to 1 s: fast, but tolerant of the pauses of a busy machine. */
 const tickMs = 50;
 const electionMsMax = 2 * 10 * tickMs;
 
@@ -25,7 +25,7 @@ async function read(node: BalsaNode, key: string): Promise<string | undefined> {
   return found === undefined ? undefined : new TextDecoder().decode(found.value);
 }
 
-/** Waits at most that long for its answer. */
+/** A client of this node with the given timeout. */
 function impatient(node: BalsaNode, timeoutMs: number): BalsaClient {
   return new BalsaClient({ endpoints: [node.httpUrl], timeoutMs });
 }
@@ -41,14 +41,14 @@ function leadingCount(nodes: readonly BalsaNode[]): number {
   return nodes.filter((node) => node.standing.role === "leader").length;
 }
 
-describe("a cluster whose network is broken", function () {
+describe("a partitioned cluster", function () {
   this.timeout(60_000);
 
   afterEach(async () => {
     await cluster.close();
   });
 
-  it("goes on without a leader that is cut off; that one steps down, and tells its waiting writes the truth", async () => {
+  it("continues without an isolated leader, which steps down and reports true outcomes for its pending writes", async () => {
     const leader = await start(3);
     await leader.client.put("a", "before");
     await cluster.partition([leader.id]);
@@ -72,7 +72,7 @@ describe("a cluster whose network is broken", function () {
     await expectEqualStates(cluster.nodes.map((node) => node.httpUrl));
   });
 
-  it("writes nothing while no two nodes hear each other, and goes on when they do", async () => {
+  it("writes nothing while no two nodes are connected, and continues when they are", async () => {
     await start(3);
     await cluster.client.put("a", "1");
     await cluster.partition(["n1"], ["n2"], ["n3"]);
@@ -90,7 +90,7 @@ describe("a cluster whose network is broken", function () {
     expect(risen, "terms that an election after the healing took").to.be.within(1, 4);
   });
 
-  it("keeps its leader on the side of three of five, and the other two disturb nobody when they come back", async () => {
+  it("keeps its leader on the side of three of five, and the other two cause no disruption when they return", async () => {
     const leader = await start(5);
     const { term } = leader.standing;
     const [one, other] = othersThan(leader);
@@ -119,7 +119,7 @@ describe("a cluster whose network is broken", function () {
     await expectEqualStates(cluster.nodes.map((node) => node.httpUrl));
   });
 
-  it("replaces a leader that is heard by nobody, and one that hears nobody", async () => {
+  it("replaces a leader that cannot send, and one that cannot receive", async () => {
     let leader = await start(3);
     for (const [index, direction] of (["mute", "deaf"] as const).entries()) {
       for (const { id } of othersThan(leader)) {
@@ -136,7 +136,7 @@ describe("a cluster whose network is broken", function () {
     }
   });
 
-  it("does not elect without end when one of three links is cut", async () => {
+  it("does not hold endless elections when one of three links is cut", async () => {
     const leader = await start(3);
     const [cutOff, between] = othersThan(leader);
     if (cutOff === undefined || between === undefined) throw new RangeError("two follow");
@@ -155,7 +155,7 @@ describe("a cluster whose network is broken", function () {
     await expectEqualStates(cluster.nodes.map((node) => node.httpUrl));
   });
 
-  it("catches a node up by the log that was away for long, and elects nobody for it", async () => {
+  it("catches a long-absent node up from the log, without an election", async () => {
     const leader = await start(3);
     const [away] = othersThan(leader);
     if (away === undefined) throw new RangeError("two follow");
@@ -172,7 +172,7 @@ describe("a cluster whose network is broken", function () {
     expect(leader.standing).to.include({ term, role: "leader" });
   });
 
-  it("stays broken for nodes that are started again", async () => {
+  it("stays partitioned for nodes that restart", async () => {
     const leader = await start(3);
     await cluster.partition([leader.id]);
     await newLeaderThan(leader);
@@ -192,7 +192,7 @@ describe("a cluster whose members change", function () {
     await cluster.close();
   });
 
-  it("grows from one node to five and shrinks to three again, its leader among those that go", async () => {
+  it("grows from one node to five and shrinks to three, removing its leader too", async () => {
     await start(1);
     await cluster.client.put("first", "of one");
     await Promise.all([cluster.add(), cluster.add()]);
@@ -209,7 +209,7 @@ describe("a cluster whose members change", function () {
     expect(cluster.nodes).to.have.length(3);
   });
 
-  it("moves leadership where it is told, again and again", async () => {
+  it("transfers leadership to the requested node repeatedly", async () => {
     await start(3);
     for (const id of ["n2", "n3", "n1", "n3"]) {
       await cluster.transfer(id);
@@ -221,7 +221,7 @@ describe("a cluster whose members change", function () {
     await cluster.client.put("led by", "whoever");
   });
 
-  it("keeps the voter without which only one would be left that the leader does not reach", async () => {
+  it("does not remove a voter if the only other one left would be unreachable", async () => {
     const leader = await start(3);
     const [deaf, needed] = othersThan(leader);
     if (deaf === undefined || needed === undefined) throw new RangeError("two follow");

@@ -9,7 +9,7 @@ import { expectEqualStates } from "../../support/cluster/equal-states.ts";
 const seed = Number(process.env["BALSA_FUZZ_SEED"] ?? 4_211);
 const tickMs = 50;
 
-/** Three nodes that reach each other through proxies alone. */
+/** Three nodes that reach each other only through proxies. */
 class RestlessCluster {
   readonly faults: ProxyFaults = {
     delayMs: 0,
@@ -20,7 +20,7 @@ class RestlessCluster {
   readonly #random = new Random(seed);
   readonly #clients: BalsaClient[] = [];
   resets = 0;
-  /** The mean of the bytes after which a connection is reset; 0 is never. */
+  /** The mean number of bytes after which a connection is reset. 0: never. */
   resetBytesMean = 0;
 
   async add(snapshotLogBytes?: number): Promise<BalsaNode> {
@@ -64,7 +64,10 @@ class RestlessCluster {
   }
 }
 
-/** Writes keys at once over several lanes; gives those that were acknowledged. No error says less than the truth. */
+/**
+ * Writes keys with several concurrent writers, and returns the acknowledged ones. Throws any error that is not a
+ * BalsaError.
+ */
 async function writeMany(client: BalsaClient, count: number, value: (key: string) => string): Promise<string[]> {
   const acknowledged: string[] = [];
   let next = 0;
@@ -100,7 +103,7 @@ function lettersOf(key: string): string {
   return `${key} `.repeat(40);
 }
 
-describe(`a restless network (BALSA_FUZZ_SEED=${seed})`, function () {
+describe(`a flaky network (BALSA_FUZZ_SEED=${seed})`, function () {
   this.timeout(60_000);
   let cluster: RestlessCluster;
 
@@ -122,7 +125,7 @@ describe(`a restless network (BALSA_FUZZ_SEED=${seed})`, function () {
     await expectOnAll(cluster.nodes, acknowledged, lettersOf);
   });
 
-  it("that is slow keeps its leader, and every write is answered", async () => {
+  it("that is slow keeps its leader, and every write completes", async () => {
     for (let count = 0; count < 3; count++) await cluster.add();
     cluster.faults.delayMs = 40;
     const term = cluster.leader?.standing.term;

@@ -17,7 +17,7 @@ function at(cluster: ProcessCluster, position: number): NodeProcess {
   return node;
 }
 
-/** Puts until it is acknowledged: what an unlucky client does during an election. */
+/** Retries a put until it is acknowledged, as a client does during an election. */
 async function putUntilDone(node: NodeProcess, key: string, value: string): Promise<void> {
   await eventually(`${key} is put`, async () => {
     const response = await put(node, key, value).catch(() => null);
@@ -38,7 +38,7 @@ describe("three processes", function () {
     await cluster.end();
   });
 
-  it("are three voters with one leader, whichever is asked", async () => {
+  it("are three voters with one leader, whichever node is queried", async () => {
     const leader = await cluster.leader();
     for (const node of cluster.nodes) {
       const members = await eventually("three voters", async () => {
@@ -61,7 +61,7 @@ describe("three processes", function () {
     }
   });
 
-  it("go on without a leader that was killed, and lose nothing", async () => {
+  it("continue after the leader is killed, and lose nothing", async () => {
     await put(at(cluster, 0), "before", "the kill");
     const leader = await cluster.leader();
     await leader.end("SIGKILL");
@@ -76,7 +76,7 @@ describe("three processes", function () {
     expect(await get(leader, "before", "stale")).to.equal("the kill");
   });
 
-  it("answer stale reads, and say the truth about writes, when two of three are down", async () => {
+  it("serve stale reads, and report true outcomes for writes, when two of three are down", async () => {
     await put(at(cluster, 0), "alone", "still here");
     const [last, ...others] = [...cluster.nodes].reverse();
     if (last === undefined) throw new RangeError("one node is left");
@@ -110,7 +110,7 @@ describe("three processes", function () {
     }
   });
 
-  it("close in order on SIGTERM, the leader too, with exit code 0", async () => {
+  it("shut down cleanly on SIGTERM, the leader too, with exit code 0", async () => {
     const leader = await cluster.leader();
     expect(await leader.end("SIGTERM")).to.equal(0);
     const [one] = cluster.nodes.filter((node) => node !== leader);
@@ -120,7 +120,7 @@ describe("three processes", function () {
     expect(await get(leader, "later")).to.equal("without it");
   });
 
-  it("leave out a member that was removed, also when it is started again", async () => {
+  it("exclude a removed member, even when it restarts", async () => {
     // A cluster of its own: the other tests need all three members.
     await using cluster = await ProcessCluster.create(3);
     await cluster.start();

@@ -6,7 +6,7 @@ import { describe, it } from "mocha";
 import { startCluster, startNode } from "../../../src/cluster/index.ts";
 import { failureOf, until, untilTrue } from "../../support/until.ts";
 
-/** Before a node is taken in anew it is silent for ten election timeouts. */
+/** A node must be silent for ten election timeouts before it is added again. */
 const quick = { tickMs: 50, electionTimeoutTicks: 6 };
 
 /** The kinds of repair in `GET /status`; undefined while the port is closed. */
@@ -19,7 +19,7 @@ async function repairsAt(url: string): Promise<readonly string[] | undefined> {
 describe("a node that has lost its log", function () {
   this.timeout(90_000);
 
-  it("is refilled by its cluster, votes again, and its old directory is refused", async () => {
+  it("is resynced from its cluster, votes again, and its old directory is rejected", async () => {
     const said: string[] = [];
     await using cluster = await startCluster({
       ...quick,
@@ -30,10 +30,10 @@ describe("a node that has lost its log", function () {
     await lost.crash();
     const copy = await mkdtemp(join(tmpdir(), "balsa-copy-"));
     await cp(lost.data, copy, { recursive: true });
-    // Without the last, it would keep its state.
+    // If `witness.json` remained, the node would keep its state.
     for (const name of ["log", "witness.json"]) await rm(join(lost.data, name), { recursive: true });
 
-    // Without another of the two, nobody could let it in.
+    // With one of the other two down, the cluster cannot add it again.
     await cluster.node("n2").crash();
     const restarted = cluster.restart("n3");
     await untilTrue("it says that it waits", () => said.some((line) => /n3: waiting to be refilled: /.test(line)));
@@ -66,7 +66,7 @@ describe("a node that has lost its log", function () {
     await rm(copy, { recursive: true });
   });
 
-  it("keeps its state and its place, gets only what it lacks, and votes only when all others have answered", async () => {
+  it("keeps its state and its membership, gets only what it lacks, and votes only when all others have responded", async () => {
     const said: string[] = [];
     await using cluster = await startCluster({
       ...quick,
@@ -95,13 +95,13 @@ describe("a node that has lost its log", function () {
     await cluster.restart("n2");
     await restarted.ready();
     expect(await restarted.client.getText("b")).to.equal("2");
-    expect(said.some((line) => line.includes("every voter has answered"))).to.equal(true);
+    expect(said.some((line) => line.includes("every voter has responded"))).to.equal(true);
     const after = await client.members.list();
     expect(after.map(({ id, role }) => [id, role])).to.deep.equal(before.map(({ id, role }) => [id, role]));
     expect(said.slice(saidBefore).some((line) => line.includes("learners"))).to.equal(false);
   });
 
-  it("is refused in words when nobody can refill it, or nobody may", async () => {
+  it("fails with an explanation when a resync is impossible or not allowed", async () => {
     const data = await mkdtemp(join(tmpdir(), "balsa-alone-"));
     const options = { ...quick, id: "n1", data, begin: { kind: "bootstrap" } } as const;
     const node = await startNode(options);

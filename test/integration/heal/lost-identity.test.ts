@@ -33,7 +33,7 @@ describe("a directory whose identity.json is lost", () => {
     "flipped in a bit of its owner": () => identity.replace('"n7"', '"n6"'),
   };
   for (const [name, damage] of Object.entries(damages)) {
-    it(`goes on as who it was when it is ${name}, unless healing is off`, async () => {
+    it(`keeps its identity when it is ${name}, unless healing is off`, async () => {
       const text = damage();
       await rm(join(data, "identity.json"));
       if (text !== null) await writeFile(join(data, "identity.json"), text);
@@ -49,7 +49,7 @@ describe("a directory whose identity.json is lost", () => {
     });
   }
 
-  it("stays as it is when it is sound, of a later version, unreadable, or lost together with the watermark", async () => {
+  it("stays as it is when it is intact, of a later version, unreadable, or lost together with the watermark", async () => {
     const file = join(data, "identity.json");
     expect(await findLostIdentity(data)).to.equal(null);
     await rm(file);
@@ -65,7 +65,7 @@ describe("a directory whose identity.json is lost", () => {
 describe("a directory that has lost identity and watermark", function () {
   this.timeout(90_000);
 
-  it("is refilled by its cluster at its old addresses, and not before there is a leader", async () => {
+  it("is resynced from its cluster at its old addresses, once there is a leader", async () => {
     const cluster = await ProcessCluster.create(3);
     try {
       await cluster.start();

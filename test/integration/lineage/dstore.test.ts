@@ -19,7 +19,7 @@ describe("connections between nodes", () => {
     await closeNodes();
   });
 
-  it("are made without blocking, and a refusal is told as a failure", async () => {
+  it("are made without blocking, and a refused connection is reported as a failure", async () => {
     const node = await startLinks("n1");
     const other = await startLinks("n3");
     const closed = createServer().listen(0, "127.0.0.1");
@@ -35,7 +35,7 @@ describe("connections between nodes", () => {
     await node.next("unreachable", "n2");
   });
 
-  it("that are accepted and never answered end with a time-out, told as a failure", async () => {
+  it("that are accepted but get no response time out, which is reported as a failure", async () => {
     const mute = createServer().listen(0, "127.0.0.1");
     await once(mute, "listening");
     const address = mute.address();
@@ -44,12 +44,12 @@ describe("connections between nodes", () => {
 
     node.links.setPeers(new Map([["n2", { host: "127.0.0.1", port }]]));
 
-    expect(await node.line("no answer to the hello")).to.include("in time");
+    expect(await node.line("no response to the handshake")).to.include("in time");
     await node.next("unreachable", "n2");
     mute.close();
   });
 
-  it("give many frames of one read, and one frame of many reads", async () => {
+  it("yield many frames from one read, and one frame from many reads", async () => {
     const node = await startLinks("n1");
     const peer = await acceptedPeer(node.address);
     const sent = [1, 2, 3].map((round) => heartbeat("n2", "n1", round));
@@ -84,14 +84,14 @@ describe("connections of clients", function () {
     return connect(Number(port), hostname);
   }
 
-  it("that were half-closed still get all of their answer", async () => {
+  it("that were half-closed still get their complete response", async () => {
     const socket = open();
     socket.end("GET /key/large HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
 
     expect(await bytesOf(socket)).to.be.above(valueBytes);
   });
 
-  it("that do not read hold up nobody else, and get everything once they do", async () => {
+  it("that do not read block no other client, and get everything once they read", async () => {
     const answers = 32;
     const socket = open();
     socket.pause();
@@ -105,7 +105,7 @@ describe("connections of clients", function () {
     expect(await bytesOf(socket)).to.be.above(answers * valueBytes);
   });
 
-  it("that ask without a pause do not starve timers", async () => {
+  it("that send requests without a pause do not starve timers", async () => {
     const term = async (): Promise<number> =>
       ((await (await fetch(`${node.httpUrl}/status`)).json()) as { readonly term: number }).term;
     const termBefore = await term();

@@ -42,7 +42,7 @@ describe("users of GeeCache", function () {
     return fetch(`${cluster.nodes[0]?.httpUrl}${path}`, { method: "PUT", body });
   }
 
-  /** From each node. */
+  /** Requests the path from each node. */
   async function get(path: string): Promise<readonly (readonly [number, string])[]> {
     return await Promise.all(
       cluster.nodes.map(async ({ httpUrl }) => {
@@ -52,7 +52,7 @@ describe("users of GeeCache", function () {
     );
   }
 
-  it("get a key from any node, and the source is asked once", async () => {
+  it("get a key from any node, and the source is queried once", async () => {
     expect(await get("scores/Tom")).to.deep.equal(Array(3).fill([200, "630"]));
     expect(await get("scores/Tom")).to.deep.equal(Array(3).fill([200, "630"]));
     expect(asked.filter((url) => url === "/Tom")).to.have.lengthOf(1);
@@ -63,7 +63,7 @@ describe("users of GeeCache", function () {
     ["nobody/Tom", 404, "no such group: nobody"],
     ["scores/kkk", 404, ""],
   ] as const) {
-    it(`are told ${status} for ${path}`, async () => {
+    it(`get ${status} for ${path}`, async () => {
       for (const [given, body] of await get(path)) {
         expect(given).to.equal(status);
         expect((JSON.parse(body) as { readonly detail: string }).detail).to.include(words);
@@ -71,7 +71,7 @@ describe("users of GeeCache", function () {
     });
   }
 
-  it("read what the store holds now, where GeeCache would go on with what it has", async () => {
+  it("read the store's current value, where GeeCache would keep serving its cached one", async () => {
     await put("/key/scores/Tom", "630");
     expect((await get("store/Tom"))[0]).to.deep.equal([200, "630"]);
 

@@ -7,7 +7,7 @@ import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { type BalsaNode, type Cluster, startCluster } from "../../../src/cluster/index.ts";
 
-/** `curl -d` says so, whatever the body is. */
+/** `curl -d` sends this type, whatever the body is. */
 const headers = { "content-type": "application/x-www-form-urlencoded" };
 
 describe("users of raftdb", function () {
@@ -32,7 +32,7 @@ describe("users of raftdb", function () {
     });
   }
 
-  it("read at level=stale what a node has by itself, and how old it may be", async () => {
+  it("read a node's local state at level=stale, with its maximum age", async () => {
     const node = cluster.nodes[1];
     await ask(node, "/key/foo");
 

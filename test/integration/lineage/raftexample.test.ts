@@ -31,7 +31,7 @@ describe("users of raftexample", function () {
     ["POST", "/4", "/cluster/members"],
     ["DELETE", "/4", "/cluster/members"],
   ] as const) {
-    it(`are told where it is when they send ${method} ${path}`, async () => {
+    it(`are pointed to the right route when they send ${method} ${path}`, async () => {
       const body = method === "PUT" || method === "POST" ? "http://127.0.0.1:42379" : null;
       const answer = await fetch(`${node.httpUrl}${path}`, { method, body });
 

@@ -1,6 +1,6 @@
 /**
  * @module
- * Nodes that listen on every address and tell others a name: everything between them goes by that name.
+ * Nodes that listen on every address and advertise a name, which all traffic between them uses.
  */
 
 import { mkdtempSync, rmSync } from "node:fs";

@@ -17,7 +17,7 @@ async function votersAt({ url }: NodeProcess): Promise<number> {
   return (members as { role: string }[]).filter(({ role }) => role === "voter").length;
 }
 
-describe("a founder that is told of its peers", function () {
+describe("a bootstrap node with configured peers", function () {
   this.timeout(90_000);
   let cluster: ProcessCluster;
   let nodes: readonly [NodeProcess, NodeProcess, NodeProcess];
@@ -35,7 +35,7 @@ describe("a founder that is told of its peers", function () {
     return ["--bootstrap", "--peer", nodes[1].url, "--peer", nodes[2].url];
   }
 
-  it("is ready at once, and takes writes as soon as one of them has joined", async () => {
+  it("is ready at once, and accepts writes as soon as one of them has joined", async () => {
     const [first, second, third] = nodes;
     await first.start(...founding());
     const early = put(first, "early", "30s");
@@ -48,7 +48,7 @@ describe("a founder that is told of its peers", function () {
     expect((await put(first, "later")).status).to.equal(204);
   });
 
-  it("takes writes alone when it is started without them", async () => {
+  it("accepts writes alone when it is started without them", async () => {
     const [first] = nodes;
     await first.start(...founding());
     const refused = await put(first, "a", "200ms");
@@ -63,7 +63,7 @@ describe("a founder that is told of its peers", function () {
     expect((await put(first, "b")).status).to.equal(204);
   });
 
-  it("begins no second cluster when its directory is lost and its peers are down, and takes its old place", async () => {
+  it("bootstraps no second cluster when its directory is lost and its peers are down, and rejoins as the same member", async () => {
     const [first, second, third] = nodes;
     await cluster.start();
     expect((await put(first, "kept")).status).to.equal(204);
@@ -87,7 +87,7 @@ describe("a founder that is told of its peers", function () {
     await eventually("it votes", async () => ((await votersAt(second)) === 3 ? true : undefined));
   });
 
-  it("takes its old place at once when its peers are up", async () => {
+  it("rejoins as the same member at once when its peers are up", async () => {
     const [first, second] = nodes;
     await cluster.start();
     expect((await put(first, "kept")).status).to.equal(204);

@@ -28,7 +28,7 @@ async function failureOf(work: Promise<unknown>): Promise<string> {
   );
 }
 
-/** A cluster of three and two places for more. */
+/** A cluster of three nodes, with addresses for two more. */
 describe("members of real clusters", function () {
   this.timeout(60_000);
   let cluster: ProcessCluster;
@@ -62,7 +62,7 @@ describe("members of real clusters", function () {
     expect(await memberAt(third, "n4")).to.equal(undefined);
   });
 
-  it("never become voters at an address where nobody is", async () => {
+  it("never become voters at an unreachable address", async () => {
     const [first, second] = nodes;
     const address = ["--http", "127.0.0.1:1", "--raft", "127.0.0.1:2"];
     const added = await runCli([
@@ -84,11 +84,11 @@ describe("members of real clusters", function () {
     expect((await runCli(["member", "remove", "dead", "--endpoints", first.url])).code).to.equal(0);
   });
 
-  it("go on at other addresses, which they tell the others by themselves", async () => {
+  it("continue at new addresses, which they announce themselves", async () => {
     const [first, second, third, fourth] = nodes;
     await third.end("SIGKILL");
     const elsewhere = fourth.addresses;
-    // Said once more, the later flag wins.
+    // When a flag is repeated, the later one wins.
     await third.start("--http", elsewhere.http, "--raft", elsewhere.raft);
     const moved = await eventually("the new addresses", async () => {
       const member = await memberAt(first, "n3");
@@ -103,7 +103,7 @@ describe("members of real clusters", function () {
     });
   });
 
-  it("are refused with a wiped directory until one command has replaced them", async () => {
+  it("are rejected with a wiped directory until one command has replaced them", async () => {
     const [first, , third] = nodes;
     await third.end("SIGKILL");
     await rm(third.addresses.data, { recursive: true });
@@ -118,14 +118,14 @@ describe("members of real clusters", function () {
     expect(await (await fetch(`${third.url}/key/kept?level=stale`)).text()).to.equal("by the others");
   });
 
-  it("take their old place with a wiped directory, but nobody else's", async () => {
+  it("rejoin with a wiped directory as themselves, but not as another member", async () => {
     const [first, , third] = nodes;
     await third.end("SIGKILL");
     await rm(third.addresses.data, { recursive: true });
     const { http, raft } = third.addresses;
     const elsewhere = ["--http", http, "--raft", raft, "--id", "n1"];
     expect(await failureOf(third.start("--join", first.url, ...elsewhere))).to.match(
-      /refuses this node: .* is the address of n3/,
+      /rejects this node: .* is the address of n3/,
     );
     await rm(third.addresses.data, { recursive: true });
     await third.start("--join", first.url);
@@ -133,7 +133,7 @@ describe("members of real clusters", function () {
     expect(await (await fetch(`${third.url}/key/kept?level=stale`)).text()).to.equal("by the others");
   });
 
-  it("begin no second cluster beside one that a peer knows", async () => {
+  it("bootstrap no second cluster when a peer has one", async () => {
     const [first, second, , , fifth] = nodes;
     const refused = await failureOf(fifth.start("--bootstrap", "--peer", "http://127.0.0.1:1", "--peer", first.url));
     expect(refused).to.include("--bootstrap would begin a second one").and.include(`say --join ${first.url}`);

@@ -60,7 +60,7 @@ describe("nodes that have all moved at once", function () {
     }
   });
 
-  it("ask nothing at the URL that they once joined, which may be somebody else's by now", async () => {
+  it("send nothing to their original join URL, which may belong to another server by now", async () => {
     const asked: unknown[] = [];
     const stranger = createServer((request, response) => {
       asked.push(request.url);

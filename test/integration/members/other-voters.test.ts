@@ -25,26 +25,26 @@ describe("voters that still run", () => {
     return await failureOf(refuseIfAnyRuns({ nodeId: "n1", clusterId }, [{ id: "n2", httpAddr }]));
   }
 
-  it("are found with TLS and without it, and told from those of other clusters", async function () {
+  it("are found with and without TLS, and distinguished from those of other clusters", async function () {
     this.timeout(30_000);
     const { cert, key } = makeNodeCertificate(makeAuthority(), "n2");
     for (const tls of [undefined, { cert, key }]) {
       const node = await running({ ...(tls === undefined ? {} : { tls }) });
       const clusterId = String((await node.client.status(new URL(node.httpUrl)))["clusterId"]);
       const { host } = new URL(node.httpUrl);
-      expect(String(await failureAt(host, clusterId))).to.include(`n2 answers at ${host}`);
+      expect(String(await failureAt(host, clusterId))).to.include(`n2 responds at ${host}`);
       expect(await failureAt(host, "another")).to.equal(undefined);
     }
   });
 
-  it("are believed to run where a node answers that does not say of which cluster it is", async () => {
+  it("are assumed to run when a node responds without a cluster id", async () => {
     const server = createServer((_, response) => {
       response.writeHead(401).end(JSON.stringify({ code: "UNAUTHENTICATED" }));
     }).listen(0, "127.0.0.1");
     open.push(server);
     await once(server, "listening");
     expect(String(await failureAt(`127.0.0.1:${(server.address() as AddressInfo).port}`, "c"))).to.include(
-      "n2 answers at",
+      "n2 responds at",
     );
   });
 });

@@ -10,13 +10,13 @@ interface Refusal {
 describe("a node that was just removed", function () {
   this.timeout(30_000);
 
-  it("refuses writes and confirmed reads long before their time is up, and never says that it took them", async () => {
+  it("rejects writes and confirmed reads long before their timeout, and never reports them as accepted", async () => {
     await using cluster = await startCluster({ nodes: 3 });
     const [first, , third] = cluster.nodes;
     if (first === undefined || third === undefined) throw new RangeError("three nodes");
     await first.client.put("before", "1");
     await first.client.members.remove(third.id);
-    // A request that waits for its time outlasts the test.
+    // A request that waited for this timeout would outlast the test.
     const headers = { "Balsa-Timeout": "60s" };
     const ask = (method: string): Promise<Response> =>
       fetch(`${third.httpUrl}/key/after`, { method, headers, ...(method === "PUT" ? { body: "x" } : {}) });

@@ -14,7 +14,7 @@ import { failureOf, until, untilTrue } from "../../support/until.ts";
 async function startAt(http = "127.0.0.1:0"): Promise<BalsaNode> {
   const node = await startNode({ http });
   await node.ready();
-  // Lease ids come from log indexes, so the entry that raises the level has to come first in every cluster.
+  // Lease ids come from log indexes, so the entry that raises the cluster version has to come first in every cluster.
   const level = async (): Promise<unknown> => (await node.client.status(new URL(node.httpUrl)))["level"];
   await until("the level is raised", async () => Number(await level()) > 1 || undefined);
   return node;

@@ -7,10 +7,10 @@ import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
 import { startCluster, startNode } from "../../../src/cluster/index.ts";
 import { failureOf } from "../../support/until.ts";
 
-describe("a node that was replaced and runs on", function () {
+describe("a node that was replaced but keeps running", function () {
   this.timeout(60_000);
 
-  it("acknowledges nothing for the one in its place, which keeps its own log through restarts", async () => {
+  it("acknowledges nothing for its replacement, which keeps its own log through restarts", async () => {
     const data = await mkdtemp(join(tmpdir(), "balsa-replaced-"));
     await using cluster = await startCluster();
     await cluster.transfer("n1");
@@ -43,7 +43,7 @@ describe("a node that was replaced and runs on", function () {
     await rm(data, { recursive: true });
   });
 
-  it("ends by itself, and says why", async () => {
+  it("stops by itself, and says why", async () => {
     const quick = { tickMs: 20, electionTimeoutTicks: 6 };
     const data = await mkdtemp(join(tmpdir(), "balsa-replaced-"));
     await using cluster = await startCluster(quick);

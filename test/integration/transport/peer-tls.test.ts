@@ -50,9 +50,9 @@ describe("mutual TLS between nodes", () => {
   const wrongs: readonly (readonly [name: string, make: () => Promise<Credentials>, words: string])[] = [
     ["another node's", () => issued("n3"), "n2 has the certificate of n3: it needs the name balsa://node/n2"],
     [
-      "one by another authority",
+      "from another CA",
       async () => ({ ...(await issued("n2", stranger)), ca: authority.certificate }),
-      "the certificate of n2 is not signed by an authority that is accepted",
+      "the certificate of n2 is not signed by a trusted CA",
     ],
     [
       "one that has expired",
@@ -66,38 +66,38 @@ describe("mutual TLS between nodes", () => {
     ],
   ];
   for (const [name, make, words] of wrongs) {
-    it(`refuses a listener whose certificate is ${name}, with one line at both ends`, async () => {
+    it(`rejects a listener whose certificate is ${name}, with one line at both ends`, async () => {
       const dialing = await startNode("n1", { limits, tls: tls("n1") });
       const accepting = await startNode("n2", { limits, tls: { mode: "both", credentials: await make() } });
       dialing.connectTo(accepting);
       expect(await dialing.refused()).to.have.property("code", "wrongCertificate");
       await dialing.line(words);
-      expect(await accepting.line("has dialled this one and refuses it (wrongCertificate)")).to.include(words);
+      expect(await accepting.line("has dialled this one and rejects it (wrongCertificate)")).to.include(words);
     });
   }
 
   for (const [name, make, words] of wrongs.slice(0, 3)) {
-    it(`refuses a dialler whose certificate is ${name}, with one line at both ends`, async () => {
+    it(`rejects a dialler whose certificate is ${name}, with one line at both ends`, async () => {
       const accepting = await startNode("n1", { limits, tls: tls("n1", "both") });
       const dialing = await startNode("n2", { limits, tls: { mode: "both", credentials: await make() } });
       dialing.connectTo(accepting);
       expect(await dialing.refused()).to.have.property("code", "wrongCertificate");
       await dialing.line(words);
-      expect(await accepting.line("is refused (wrongCertificate)")).to.include(words);
+      expect(await accepting.line("is rejected (wrongCertificate)")).to.include(words);
       expect(dialing.links.isConnected("n1")).to.equal(false);
     });
   }
 
-  it("refuses a dialler with a client's certificate, although the same authority has signed it", async () => {
+  it("rejects a dialler with a client certificate, although the same CA signed it", async () => {
     const accepting = await startNode("n1", { limits, tls: tls("n1") });
     const credentials = credentialsBy(authority, await issueClient(authority, { name: "n2" }));
     const dialing = await startNode("n2", { limits, tls: { mode: "required", credentials } });
     dialing.connectTo(accepting);
     expect((await dialing.refused()).detail).to.include("n2 has a certificate that names no single member");
-    await accepting.line("is refused (wrongCertificate): n2 has a certificate that names no single member");
+    await accepting.line("is rejected (wrongCertificate): n2 has a certificate that names no single member");
   });
 
-  it("refuses a connection that was closed before its certificate was looked at", async () => {
+  it("rejects a connection that closed before its certificate was checked", async () => {
     const node = await startNode("n1", { tls: tls("n1") });
     const { cert, key, ca } = own.get("n2") ?? expect.fail();
     const socket = connectTls({ ...node.address, cert, key, ca, checkServerIdentity: () => undefined });
@@ -108,14 +108,14 @@ describe("mutual TLS between nodes", () => {
     expect(judge.refusalOf("n1", socket)).to.include({ code: "wrongCertificate" });
   });
 
-  it("refuses a dialler without a certificate", async () => {
+  it("rejects a dialler without a certificate", async () => {
     const node = await startNode("n1", { tls: tls("n1") });
     const socket = connectTls({ ...node.address, rejectUnauthorized: false });
     const closed = once(socket, "close");
     await once(socket, "secureConnect");
     socket.write(encodeHello(goodHello));
     socket.resume();
-    expect(await node.line("is refused (wrongCertificate)")).to.include("the certificate of n2 is missing");
+    expect(await node.line("is rejected (wrongCertificate)")).to.include("the certificate of n2 is missing");
     await closed;
   });
 
@@ -137,7 +137,7 @@ describe("mutual TLS between nodes", () => {
     });
   }
 
-  it("dials a node of an older release plainly, as soon as that refuses the first bytes of TLS", async () => {
+  it("dials a node of an older release without TLS as soon as it rejects the first TLS bytes", async () => {
     const firstBytes: (number | undefined)[] = [];
     const older = createServer((socket) => {
       socket.on("error", () => undefined);
@@ -147,7 +147,7 @@ describe("mutual TLS between nodes", () => {
           socket.write(encodeHelloAnswer({ accepted: true, nodeId: "n2", incarnation: "", levelMax: 1 }));
           return;
         }
-        // It takes them for the length of a frame.
+        // The older node reads them as the length of a frame.
         socket.end(encodeHelloAnswer({ accepted: false, code: "wrongProtocol", detail: "it begins wrongly" }, 2));
         socket.destroySoon();
       });
@@ -162,7 +162,7 @@ describe("mutual TLS between nodes", () => {
     expect(await n1.line("connected to peer n2")).not.to.include("over TLS");
     expect(firstBytes).to.deep.equal([22, 0]);
     strict.links.setPeers(new Map([["n2", { host: "127.0.0.1", port }]]));
-    expect((await strict.refused()).detail).to.include("n2 takes no TLS, and n3 speaks nothing else");
+    expect((await strict.refused()).detail).to.include("n2 does not accept TLS, and n3 requires it");
     expect(firstBytes.slice(2).every((byte) => byte === 22)).to.equal(true);
     older.close();
   });
@@ -172,16 +172,16 @@ describe("mutual TLS between nodes", () => {
     const closed = await startNode("n2", { limits, tls: tls("n2") });
     open.connectTo(closed);
     expect(await open.refused()).to.have.property("code", "wrongProtocol");
-    await open.line("n1 speaks without TLS, and n2 takes nothing else: start n1 with --peer-tls-cert");
-    await closed.line("n1 speaks without TLS, and n2 takes nothing else");
+    await open.line("n1 does not use TLS, and n2 requires it: start n1 with --peer-tls-cert");
+    await closed.line("n1 does not use TLS, and n2 requires it");
     closed.connectTo(open);
     expect(await closed.refused()).to.have.property("code", "wrongProtocol");
-    await closed.line("n1 takes no TLS, and n2 speaks nothing else: start n1 with --peer-tls both");
-    await open.line("it speaks TLS, and n1 takes none");
+    await closed.line("n1 does not accept TLS, and n2 requires it: start n1 with --peer-tls both");
+    await open.line("it uses TLS, and n1 does not accept it");
     expect(open.events.some((event) => event.kind === "log" && event.message.includes("peer n2 from"))).to.equal(false);
   });
 
-  it("takes up new credentials for new connections, and leaves those that stand", async () => {
+  it("uses replaced credentials for new connections, and keeps existing connections", async () => {
     const [n1, n2] = await Promise.all([
       startNode("n1", { limits, tls: tls("n1") }),
       startNode("n2", { limits, tls: tls("n2") }),
@@ -200,7 +200,7 @@ describe("mutual TLS between nodes", () => {
     expect(await late.refused()).to.have.property("code", "wrongCertificate");
   });
 
-  it("takes a certificate without a node's URI for that of the member at the host that it names", async () => {
+  it("attributes a certificate without a node URI to the member at the host that it names", async () => {
     const certificate = await foreignCertificate(authority, [{ type: "dns", value: "localhost" }]);
     const credentials = credentialsBy(authority, certificate);
     const n1 = await startNode("n1", { limits, tls: tls("n1") });
@@ -216,7 +216,7 @@ describe("mutual TLS between nodes", () => {
     expect(await n1.refused()).to.have.property("code", "wrongCertificate");
   });
 
-  it("knows a member by its host as soon as it was told of it, before it knows the cluster", async () => {
+  it("identifies a member by its host as soon as it has its address, before it knows the cluster", async () => {
     const certificate = await foreignCertificate(authority, [{ type: "dns", value: "localhost" }]);
     const n1 = await startNode("n1", {
       limits,
@@ -229,7 +229,7 @@ describe("mutual TLS between nodes", () => {
     await joining.line("peer n1 has connected");
   });
 
-  it("connects many nodes that start at once, each with each", async () => {
+  it("fully connects many nodes that start at once", async () => {
     const ids = Array.from({ length: 9 }, (_, at) => `m${at}`);
     const nodes = await Promise.all(
       ids.map(async (id) => startNode(id, { limits, tls: { mode: "required", credentials: await issued(id) } })),
@@ -241,7 +241,7 @@ describe("mutual TLS between nodes", () => {
     expect((await Promise.all(lines)).every((line) => line.endsWith("over TLS"))).to.equal(true);
   });
 
-  it("tells nothing in the words of a stranger", async () => {
+  it("logs no text from an unidentified peer", async () => {
     const node = await startNode("n1", { tls: tls("n1") });
     const { certificate, key } = await issueNode(stranger, { id: "n2", hosts: [] });
     const socket = connectTls({ ...node.address, cert: certificate, key, rejectUnauthorized: false });
@@ -256,10 +256,10 @@ describe("mutual TLS between nodes", () => {
     const closed = once(socket, "close");
     socket.write(Buffer.from([22, 3, 1, 1, 0, 1]));
     await closed;
-    await node.line("said no hello within 50 ms");
+    await node.line("sent no handshake within 50 ms");
   });
 
-  it("lets a newer connection take the place of a handshake that hangs", async () => {
+  it("lets a newer connection replace a stalled handshake", async () => {
     const node = await startNode("n1", { tls: tls("n1"), limits: { strangersMax: 2 } });
     const hanging = [0, 1].map(() => connect(node.port, "127.0.0.1"));
     for (const socket of hanging) socket.write(Buffer.from([22, 3, 1, 1, 0, 1]));
@@ -272,7 +272,7 @@ describe("mutual TLS between nodes", () => {
     for (const socket of hanging) socket.destroy();
   });
 
-  it("ends a connection that asks for another handshake", async () => {
+  it("closes a connection that requests renegotiation", async () => {
     const node = await startNode("n1", { tls: tls("n1") });
     const { cert, key } = own.get("n2") ?? expect.fail();
     const socket = connectTls({ ...node.address, cert, key, rejectUnauthorized: false, maxVersion: "TLSv1.2" });

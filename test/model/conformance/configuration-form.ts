@@ -1,6 +1,7 @@
 /**
  * @module
- * Tables of configuration changes: what follows from each, who is probed from where, or why it is refused.
+ * Tables of configuration changes: the result of each change and where each member is probed, or why the change is
+ * rejected.
  */
 
 import { type ChangeOutcome, enterJoint, leaveJoint, simple } from "../../../src/raft/members/configuration.ts";
@@ -12,7 +13,7 @@ import { type CaseResult, compared, type Form } from "./form.ts";
 import { numberOf, numbersOf, stepsOf } from "./ids.ts";
 
 const commands = new Set(["simple", "enter-joint", "leave-joint"]);
-/** As the tables take it; nothing is in flight in them. */
+/** The window that the tables assume. They have nothing in flight. */
 const window = { messagesMax: 10, bytesMax: Number.MAX_SAFE_INTEGER };
 
 export const configurationForm: Form = {
@@ -26,13 +27,13 @@ export const configurationForm: Form = {
   },
 };
 
-/** Empty for a file of another form. */
+/** Empty for a file in another format. */
 function directivesOf(text: string): readonly Directive[] {
   const directives = parseDatadriven(text) ?? [];
   return directives.every(({ command }) => commands.has(command)) ? directives : [];
 }
 
-/** One configuration and what its leader knows of its members; the log grows by an entry a command. */
+/** One configuration and its leader's progress for each member. Each command adds one entry to the log. */
 class Table {
   #configuration: Configuration = emptyConfiguration;
   #progress: Progress[] = [];

@@ -9,8 +9,8 @@ import { divergences, sentBeforeWrite } from "./transcript/divergence.ts";
 
 const published = process.env["BALSA_CONFORMANCE"] ?? join("..", "shared", "conformance");
 
-describe("conformance with others' cases", () => {
-  it("every case is met, but for divergences of a kind that is known", function () {
+describe("conformance with published test cases", () => {
+  it("every case passes, except for known divergences", function () {
     if (!existsSync(published)) {
       process.stdout.write(`skipped: ${published} is not there\n`);
       this.skip();
@@ -37,7 +37,7 @@ describe("conformance with others' cases", () => {
   });
 });
 
-describe("the runner of conformance cases", () => {
+describe("the conformance runner", () => {
   let folder = "";
   beforeEach(() => {
     folder = mkdtempSync(join(tmpdir(), "balsa-conformance-"));
@@ -51,7 +51,7 @@ describe("the runner of conformance cases", () => {
     return runFolder(folder, forms);
   }
 
-  it("knows a quorum table, whatever its name, and says what was expected and what came", () => {
+  it("recognises a quorum table under any file name, and reports expected and actual results", () => {
     const outcome = run(
       "committed cfg=(1,2,3) idx=(7,_,5)",
       "----",
@@ -65,18 +65,18 @@ describe("the runner of conformance cases", () => {
     expect(outcome.lines.join()).to.contain('any-name:5: expected "VoteWon", got "VoteLost"');
   });
 
-  it("gives values to the ids of both halves in their order, each id once", () => {
+  it("assigns values to the ids of both halves in order, each id once", () => {
     const outcome = run("committed cfg=(1,2) cfgj=(2,3) idx=(4, 9, 6)", "----", "4", "");
     expect(summaryOf(outcome)).to.equal("1 passed, 0 failed, 0 skipped");
   });
 
-  it("knows a table of configuration changes, and tells a wrong probe from a right one", () => {
+  it("recognises a table of configuration changes, and detects a wrong probe", () => {
     const change = ["simple", "v1", "----", "voters=(1)", "1: StateProbe match=0 next=1", ""];
     expect(run(...change, "simple", "v2", "----", "voters=(1 2)", "x").failed).to.equal(1);
     expect(run(...change, "leave-joint", "----", "can't leave a non-joint config").passed).to.equal(2);
   });
 
-  it("knows a transcript, and fails it at the first command that is answered otherwise", () => {
+  it("recognises a transcript, and fails it at the first command with different output", () => {
     const start = [
       "add-nodes 1 voters=(1) index=3",
       "----",
@@ -94,7 +94,7 @@ describe("the runner of conformance cases", () => {
     expect(outcome.lines.join()).to.contain("any-name:13 raft-state");
   });
 
-  it("shows what is left of a log when it was compacted", () => {
+  it("prints the rest of a log after compaction", () => {
     const outcome = run(
       ...["add-nodes 1 voters=(1) index=3", "----", "ok", "", "campaign 1", "----", "ok", ""],
       ...["stabilize log-level=none", "----", "ok", "", "propose 1 x", "----", "ok", ""],
@@ -104,7 +104,7 @@ describe("the runner of conformance cases", () => {
     expect(summaryOf(outcome), outcome.lines.join()).to.equal("1 passed, 0 failed, 0 skipped");
   });
 
-  it("shows a snapshot when it was told to send it", () => {
+  it("prints a snapshot when it is told to send one", () => {
     const outcome = run(
       ...["add-nodes 2 voters=(1,2) index=3", "----", "ok", "", "send-snapshot 1 2", "----"],
       "1->2 MsgSnap Term:0 Log:0/0",
@@ -113,13 +113,13 @@ describe("the runner of conformance cases", () => {
     expect(summaryOf(outcome), outcome.lines.join()).to.equal("1 passed, 0 failed, 0 skipped");
   });
 
-  it("skips a transcript that asks for what the core has not, and says what that is", () => {
+  it("skips a transcript that needs a feature that the core lacks, and names the feature", () => {
     const outcome = run("add-nodes 1 voters=(1)", "----", "ok", "", "levitate 1", "----", "ok");
     expect(summaryOf(outcome)).to.equal("0 passed, 0 failed, 1 skipped");
     expect(outcome.lines.join()).to.contain("the core has no `levitate`");
   });
 
-  it("knows a history, and holds the checker against the verdict that its publisher gives", () => {
+  it("recognises a history, and compares the checker's result with the published one", () => {
     const history = ["0\t:invoke\t:write\t1", "0\t:ok\t:write\t1", "0\t:invoke\t:read\tnil", "0\t:ok\t:read\t2"];
     const text = history.map((line) => `INFO  jepsen.util - ${line}\n`).join("");
     for (const name of ["log_7.log", "log_8.log", "some.log"]) writeFileSync(join(folder, name), text);
@@ -130,7 +130,7 @@ describe("the runner of conformance cases", () => {
     expect(outcome.lines.join()).to.contain("some.log: it is not linearizable, and neither its name nor a README says");
   });
 
-  it("complains of a folder that is not there or holds nothing known", () => {
+  it("reports a folder that is missing or has no recognised files", () => {
     expect(() => runFolder(join(folder, "elsewhere"), forms)).to.throw("does not exist");
     expect(() => run("just words")).to.throw("holds no file of a known form");
   });

@@ -1,10 +1,10 @@
 /**
  * @module
- * The datadriven form of test files: a command with arguments, lines of input, `----`, what is expected.
+ * The datadriven format of test files: a command with arguments, input lines, `----`, and the expected output.
  */
 
 export interface Directive {
-  /** From 1: where the command stands. */
+  /** The line number of the command, from 1. */
   readonly line: number;
   readonly command: string;
   /** In their order; `3` is a key without values, `cfg=(1,2)` a key with two. */
@@ -20,7 +20,7 @@ export interface Argument {
 
 const separator = "----";
 
-/** All directives of a file; null when the text is not of this form. */
+/** All directives of a file; null if the text is not in this format. */
 export function parseDatadriven(text: string): readonly Directive[] | null {
   const lines = text.split(/\r?\n/);
   const directives: Directive[] = [];

@@ -1,23 +1,23 @@
 /**
  * @module
- * What a form of cases is: how its files are known, and how their cases are run.
+ * A format of conformance cases: how its files are recognised, and how their cases run.
  */
 
-/** How one case went. A skipped one misses its expectation on purpose: `reason` says which. */
+/** The result of one case. A skipped case differs from its expectation on purpose, for the given `reason`. */
 export type CaseResult =
   | { readonly kind: "passed" }
   | { readonly kind: "skipped"; readonly where: string; readonly reason: string }
   | { readonly kind: "failed"; readonly where: string; readonly expected: string; readonly got: string };
 
 export interface CaseFile {
-  /** As the reader may open it. */
+  /** A path that the user can open. */
   readonly path: string;
   readonly text: string;
 }
 
 export interface Form {
   readonly name: string;
-  /** By what stands in the file, never by its name. */
+  /** Decides by the file's contents, never by its name. */
   readonly recognise: (file: CaseFile) => boolean;
   readonly run: (file: CaseFile) => readonly CaseResult[];
 }

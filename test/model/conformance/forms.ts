@@ -1,6 +1,6 @@
 /**
  * @module
- * The forms of cases that are known. A further one is added here and nowhere else.
+ * The supported case formats. A new one is registered only here.
  */
 
 import { configurationForm } from "./configuration-form.ts";

@@ -1,6 +1,6 @@
 /**
  * @module
- * Histories of clients with a published verdict: whether our checker agrees.
+ * Client histories with a published result, which our linearizability checker must reproduce.
  */
 
 import { checkHistory } from "../../../scripts/history/check.ts";

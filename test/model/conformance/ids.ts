@@ -1,6 +1,6 @@
 /**
  * @module
- * The cases number their nodes; the core names them by text, which sorts as text.
+ * Converts between the numeric node ids of the cases and the core's ids, which are strings and sort as strings.
  */
 
 import type { ConfigurationStep, NodeId } from "../../../src/raft/types.ts";
@@ -8,7 +8,7 @@ import { memberOf } from "../../support/core-node.ts";
 
 const digits = 6;
 
-/** Of equal length, so that the order of names is that of numbers; 0 is nobody. */
+/** Pads to a fixed length, so that ids sort in numeric order. 0 means no node. */
 export function idOf(number: string | number): NodeId {
   return Number(number) === 0 ? "" : String(number).padStart(digits, "0");
 }
@@ -21,7 +21,7 @@ export function numbersOf(ids: readonly NodeId[]): string {
   return ids.map(numberOf).join(" ");
 }
 
-/** `vN`, `lN`, `rN`, `uN`: voter, learner, remove, update. A learner of these cases stays one. */
+/** `vN`, `lN`, `rN`, `uN`: voter, learner, remove, update. Learners in these cases are never promoted automatically. */
 export function stepsOf(tokens: readonly string[]): ConfigurationStep[] {
   return tokens.map((token) => {
     const nodeId = idOf(token.slice(1));

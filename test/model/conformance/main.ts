@@ -1,6 +1,6 @@
 /**
  * @module
- * `npm run conformance -- DIR`: holds the code against the cases below a folder.
+ * `npm run conformance -- DIR`: runs the cases below a folder.
  */
 
 import { forms } from "./forms.ts";

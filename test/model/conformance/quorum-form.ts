@@ -1,6 +1,6 @@
 /**
  * @module
- * Tables of quorums: how far a majority, or two joint ones, have come, and what given votes decide.
+ * Quorum tables: the index that a simple or joint majority has reached, and the result of a set of votes.
  */
 
 import {
@@ -28,14 +28,14 @@ export const quorumForm: Form = {
     }),
 };
 
-/** Empty for a file of another form. */
+/** Empty for a file in another format. */
 function directivesOf(text: string): readonly Directive[] {
   const directives = parseDatadriven(text) ?? [];
   const isKnown = directives.every(({ command }) => command === "committed" || command === "vote");
   return isKnown ? directives : [];
 }
 
-/** The last word; a picture of who stands where may come before it. */
+/** The last word of the expected output. A diagram of the nodes' indexes may precede it. */
 function resultOf(expected: readonly string[]): string {
   return /(?:∞|\d+|Vote\w+)$/.exec(expected.join("\n").trimEnd())?.[0] ?? expected.join("\n");
 }
@@ -45,7 +45,7 @@ function halvesOf(directive: Directive): Halves {
   return { voters: valuesOf(directive, "cfg") ?? [], votersOutgoing: outgoing };
 }
 
-/** Values go to the ids of both halves in their order, each id once; `_` is none. */
+/** Assigns the values to the ids of both halves in order, each id once. `_` means no value. */
 function assigned(directive: Directive, key: string): Map<string, string> {
   const { voters, votersOutgoing } = halvesOf(directive);
   const ids = [...new Set([...voters, ...votersOutgoing])];
@@ -67,7 +67,7 @@ function committed(directive: Directive): string {
   return brokenRule(halves, reached, index) ?? (index === Number.POSITIVE_INFINITY ? "∞" : String(index));
 }
 
-/** What must hold for every table: which rule does not, or null. */
+/** Checks the rules that every table must satisfy. Returns the broken rule, or null. */
 function brokenRule(halves: Halves, reached: ReadonlyMap<string, number>, index: number): string | null {
   const { voters, votersOutgoing } = halves;
   const of = (tried: Halves): number => quorumReached(tried, (id) => reached.get(id));

@@ -1,6 +1,6 @@
 /**
  * @module
- * Runs every case of every file below a folder whose form is known.
+ * Runs every case of every file in a known format below a folder.
  */
 
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
@@ -8,17 +8,17 @@ import { join } from "node:path";
 import type { CaseResult, Form } from "./form.ts";
 
 export interface Outcome {
-  /** One line a failed or skipped case, with what was expected and what came; what was left out. */
+  /** The report: failed and skipped cases with expected and actual output, and what was left out. */
   readonly lines: readonly string[];
   readonly passed: number;
   readonly failed: number;
   readonly skipped: number;
 }
 
-/** Longer texts are shown from the first line on that differs. */
+/** Longer outputs are printed from the first differing line. */
 const shownLines = 12;
 
-/** Throws, in words for a reader, when there is nothing to run. */
+/** Throws a readable error if there is nothing to run. */
 export function runFolder(folder: string, forms: readonly Form[]): Outcome {
   if (!existsSync(folder)) throw new Error(`${folder} does not exist: name a folder with conformance cases`);
   const results: CaseResult[] = [];
@@ -43,7 +43,7 @@ export function summaryOf({ passed, failed, skipped }: Outcome): string {
   return `${passed} passed, ${failed} failed, ${skipped} skipped`;
 }
 
-/** A form that cannot run a file that it recognised has failed it. */
+/** A file fails if its format recognises it but cannot run it. */
 function runFile(form: Form, file: { path: string; text: string }): readonly CaseResult[] {
   try {
     return form.run(file);

@@ -16,7 +16,7 @@ function refusedOrParsed<T>(parse: () => T): T | undefined {
 }
 
 describe("hostile CBOR", () => {
-  it("as large as a frame may be take less than 50 ms to refuse or decode", () => {
+  it("as large as a frame may be takes less than 50 ms to reject or decode", () => {
     const frameBytes = 16 * 1024 * 1024;
     for (const fill of [0x00, 0x20, 0x40, 0x60, 0x80, 0x81, 0xa0, 0xf6, 0xff]) {
       const bytes = new Uint8Array(frameBytes).fill(fill);

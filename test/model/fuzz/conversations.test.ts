@@ -12,7 +12,7 @@ const cases = Number(process.env["BALSA_FUZZ_CASES"] ?? 400);
 
 const lastAnswer = "\r\nConnection: close\r\n";
 
-/** How many answers, to requests of these methods, are whole in `received`. */
+/** The number of complete responses in `received`, to requests with these methods. */
 function wholeAnswers(received: string, methods: readonly string[]): number {
   const text = received.replaceAll("HTTP/1.1 100 Continue\r\n\r\n", "");
   let at = 0;
@@ -26,14 +26,14 @@ function wholeAnswers(received: string, methods: readonly string[]): number {
   return methods.length;
 }
 
-/** Without what says when it was answered. */
+/** Removes the time-dependent parts of responses. */
 function timeless(answers: string): string {
   return answers.replaceAll(/(Date|Balsa-Age-Ms): [^\r]*/g, "$1");
 }
 
 /**
- * Sends all of it, each step when the one before is answered, and gives what came back. `cutAt` says after how many bytes of
- * a step the server is let read, before the others come; 0 for a step that is sent whole.
+ * Sends each step after the previous one's responses, and returns everything received. `cutAt` returns the number of
+ * bytes of a step that the server reads before the rest is sent; 0 sends the step in one piece.
  */
 async function talk(port: number, { steps, rest }: Conversation, cutAt: (step: number) => number): Promise<string> {
   let received = "";
@@ -46,14 +46,14 @@ async function talk(port: number, { steps, rest }: Conversation, cutAt: (step: n
     received += bytes.toString("latin1");
     look();
   });
-  // A server that has refused may close while the client still sends.
+  // A server that has rejected may close while the client still sends.
   socket.on("error", () => undefined);
   const asked: string[] = [];
   for (const [step, { bytes, methods }] of steps.entries()) {
     const cut = cutAt(step);
     if (cut > 0) {
       socket.write(bytes.subarray(0, cut));
-      // The server reads what has come before it answers what came later.
+      // The server reads these bytes before it responds to the later request.
       await ask(port, "GET", "/livez");
     }
     if (!socket.writable) break;
@@ -66,17 +66,17 @@ async function talk(port: number, { steps, rest }: Conversation, cutAt: (step: n
     socket.write(bytes.subarray(cut));
     look();
     await Promise.race([answered, closed]);
-    // An answer may come before the last bytes are read.
+    // A response may come before the last bytes are read.
     if (cut > 0) await ask(port, "GET", "/livez");
     if (received.includes(lastAnswer)) break;
   }
-  // Whether a server reads what comes behind its last answer is chance.
+  // Whether a server reads anything after its last response depends on timing.
   socket.end(received.includes(lastAnswer) ? "" : rest);
   await closed;
   return timeless(received);
 }
 
-describe(`conversations in the quick lane and with node:http (BALSA_FUZZ_SEED=${fuzzSeed})`, () => {
+describe(`conversations on the fast path and with node:http (BALSA_FUZZ_SEED=${fuzzSeed})`, () => {
   let [quick, plain]: FakeNode[] = [];
 
   before(async () => {
@@ -87,7 +87,7 @@ describe(`conversations in the quick lane and with node:http (BALSA_FUZZ_SEED=${
 
   after(() => Promise.all([quick?.stop(), plain?.stop()]));
 
-  it("are answered the same, and leave the same state", async () => {
+  it("get the same responses, and leave the same state", async () => {
     if (quick === undefined || plain === undefined) throw new Error("not started");
     const random = new Random(fuzzSeed);
     const reader = new RequestReader(new Socket(), baseConfig.headerBytesMax);
@@ -97,7 +97,7 @@ describe(`conversations in the quick lane and with node:http (BALSA_FUZZ_SEED=${
       const cuts = said.steps.map(({ bytes }) => (random.below(8) > 0 ? 0 : random.below(bytes.length)));
       const [answers, expected] = await Promise.all([
         talk(quick.port, said, (step) => cuts[step] ?? 0),
-        // A request that has begun and is not whole is node:http's, and the connection with it.
+        // An incomplete request goes to node:http, and so does its connection.
         talk(plain.port, said, (step) => (step === 0 ? 1 : 0)),
       ]);
       const words = [...said.steps.map(({ bytes }) => bytes), said.rest].map((bytes) => bytes.toString("latin1"));

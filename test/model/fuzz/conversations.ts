@@ -1,13 +1,12 @@
 /**
  * @module
- * Random conversations of a client with a node about a few keys: requests as clients spell them, as they may spell them, and
- * wrong ones.
+ * Random conversations between a client and a node about a few keys: usual, unusual and invalid requests.
  */
 
 import { type Random } from "../../../scripts/stage/random.ts";
 import { mutated } from "./random.ts";
 
-/** What the client sends at once, and the methods of the requests in it, each of which is answered. */
+/** What the client sends at once, and the methods of its requests, each of which gets a response. */
 export interface Step {
   readonly bytes: Buffer;
   readonly methods: readonly string[];
@@ -15,7 +14,7 @@ export interface Step {
 
 export interface Conversation {
   readonly steps: readonly Step[];
-  /** Sent at the end, right before the client closes its half; mostly no request at all. */
+  /** Sent last, right before the client half-closes. Usually empty. */
   readonly rest: Buffer;
 }
 
@@ -94,7 +93,7 @@ const writeFields: readonly string[] = [
   "Expect: 100-continue",
 ];
 
-/** A few of them, in any order. */
+/** A random few of `fields`, in random order. */
 function some(random: Random, fields: readonly string[]): string[] {
   return Array.from({ length: random.below(3) }, () => random.pick(fields));
 }

@@ -1,6 +1,6 @@
 /**
  * @module
- * Parsers of what lies on disks, all of it behind checksums.
+ * Fuzz targets: parsers of on-disk formats, all protected by checksums.
  */
 
 import { crc32 } from "node:zlib";
@@ -113,7 +113,7 @@ export const diskTargets: readonly Target[] = [
     },
     isSealed: true,
   },
-  // The last write may be a torn one: then it is as if it had never been. So each shorter log is a valid one, too.
+  // A torn last write is discarded, so every shorter log is valid too.
   { name: "segments of the log", valid: await growingSegment(), read: readSegment, isSealed: true },
 ];
 
@@ -150,7 +150,7 @@ async function readSegment(bytes: Uint8Array): Promise<unknown> {
   }
 }
 
-/** A whole backup, of two keys, a lease and a cache group. */
+/** A complete backup with two keys, a lease and a cache group. */
 export function sampleBackup(): Uint8Array {
   const encoder = new BackupEncoder();
   const header = { clusterId: "c1", revision: 9, time: "2026-01-01T00:00:00.000Z", appliedIndex: 12 };

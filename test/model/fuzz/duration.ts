@@ -1,19 +1,19 @@
 /**
  * @module
- * How long a parser takes, on a machine that has others to serve.
+ * Measures a parser's run time on a busy machine.
  */
 
-/** Gives a function that says how many milliseconds of processor time have passed since. */
+/** Returns a function that reports the CPU time since this call, in milliseconds. */
 export function startTimer(): () => number {
   const [startedAt, before] = [performance.now(), process.cpuUsage()];
   return () => {
     const { user, system } = process.cpuUsage(before);
-    // Other threads of the process count as well, while others of the machine make it wait.
+    // CPU time includes the process's other threads, and wall time includes other processes, so use the smaller.
     return Math.min(performance.now() - startedAt, (user + system) / 1_000);
   };
 }
 
-/** Milliseconds that `call` takes: the least of three when it seems long. */
+/** The duration of `call` in milliseconds: the best of three if it seems slow. */
 export function durationOf(call: () => void, enoughMs: number): number {
   let least = Number.POSITIVE_INFINITY;
   for (let attempts = 0; attempts < 3 && least > enoughMs; attempts += 1) {

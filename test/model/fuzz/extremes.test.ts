@@ -1,7 +1,7 @@
 /**
  * @module
- * The least and the largest numbers wherever a write takes one. What the log takes, every node executes: one request that
- * the state cannot hold would end them all.
+ * The smallest and largest numbers in every numeric field of a write. Every node executes what the log accepts, so one
+ * request that the state cannot hold would stop them all.
  */
 
 import { expect } from "chai";
@@ -40,7 +40,7 @@ const writes: Readonly<Record<string, (number: string) => Write>> = {
 };
 const session = "HcXk3v0uEmBqY2-d";
 
-describe("the least and the largest numbers", () => {
+describe("the smallest and largest numbers", () => {
   let node: FakeNode;
 
   before(async () => {
@@ -52,7 +52,7 @@ describe("the least and the largest numbers", () => {
   after(() => node.stop());
 
   for (const [name, write] of Object.entries(writes)) {
-    it(`are taken or refused as ${name}, and again when they are stored`, async () => {
+    it(`are accepted or rejected as ${name}, and again when they are stored`, async () => {
       for (const number of [...numbers, ...digits]) {
         const [method, path, asked] = write(number);
         for (const time of ["first", "second"]) {

@@ -1,6 +1,6 @@
 /**
  * @module
- * Parsers that read a file by its name: snapshots, backups, tables of LevelDB, the identity of a directory.
+ * Fuzz targets that read a file by name: snapshots, backups, LevelDB tables, and a directory's identity.
  */
 
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
@@ -22,13 +22,16 @@ import { snapshotAt } from "../../unit/storage/log/fixtures.ts";
 import { sampleBackup } from "./disk-targets.ts";
 import { refused, type Target } from "./target.ts";
 
-/** Of the process. Its threads are given its environment, and one that is terminated removes nothing. */
+/**
+ * One directory for the process. Threads inherit it through the environment, because a terminated thread cannot clean
+ * up.
+ */
 const shared = (process.env["BALSA_FUZZ_DIRECTORY"] ??= realpathSync(mkdtempSync(join(tmpdir(), "balsa-fuzz-"))));
 const scratch = mkdtempSync(join(shared, "thread-"));
 if (isMainThread) process.once("exit", () => rmSync(shared, { recursive: true, force: true }));
 const file = join(scratch, "file");
 const incarnation = "0123456789abcdef0123456789abcdef";
-/** Of a table: its end says only where things are, partly with bytes that mean nothing. */
+/** The size of a table's footer, which holds only offsets and meaningless padding. */
 const footerBytes = 48;
 
 export const fileTargets: readonly Target[] = [
@@ -130,7 +133,7 @@ async function sampleTable(): Promise<Uint8Array> {
   const database = await open();
   for (let at = 0; at < 40; at += 1) await database.put(Buffer.from(`key ${at}`), new Uint8Array(300).fill(at));
   await database.close();
-  await (await open()).close(); // It makes a table of its journal.
+  await (await open()).close(); // Opening again turns LevelDB's journal into a table.
   const name = readdirSync(path).find((entry) => entry.endsWith(".ldb")) ?? "";
   return Uint8Array.from(readFileSync(join(path, name)));
 }

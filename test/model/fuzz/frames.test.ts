@@ -18,7 +18,7 @@ function validFrames(from: string): readonly Uint8Array[] {
   return [...messages.map((message) => encodeFrame([peerMessageToWire(message)])), encodeFrame([])];
 }
 
-/** The body changed under an honest length, or the whole frame changed, its length too. */
+/** Mutates either the body under a correct length, or the whole frame including its length. */
 function malformed(frames: readonly Uint8Array[], random: Random): Uint8Array {
   const frame = random.pick(frames);
   if (random.below(4) === 0) return mutated(frame, random);
@@ -35,7 +35,7 @@ describe(`fuzzed frames (BALSA_FUZZ_SEED=${fuzzSeed})`, () => {
     await closeNodes();
   });
 
-  it(`${cases} of them over real connections leave the node listening, and well-formed peers heard`, async () => {
+  it(`${cases} of them over real connections leave the node listening and serving well-formed peers`, async () => {
     const node = await startNode("n1", { limits: { logIntervalMs: 60_000 } });
     const random = new Random(fuzzSeed);
     const lanes = 16;
@@ -50,7 +50,7 @@ describe(`fuzzed frames (BALSA_FUZZ_SEED=${fuzzSeed})`, () => {
     await Promise.all(Array.from({ length: lanes }, (_, number) => lane(`f${number}`)));
     expect(node.links.counters.accepted).to.equal(cases);
     expect(node.links.counters.protocolErrors).to.be.above(cases / 2);
-    // Some changes leave a message what it may be: otherwise nothing behind the structure would be tried.
+    // Some mutations must leave a valid message, or nothing beyond the structure would be tested.
     expect(node.links.counters.messagesReceived).to.be.above(cases / 100);
     const peer = await acceptedPeer(node.address);
     const since = node.events.length;
@@ -60,7 +60,7 @@ describe(`fuzzed frames (BALSA_FUZZ_SEED=${fuzzSeed})`, () => {
     expect((await node.event(isFromPeer, since)).messages).to.deep.equal([heartbeat("n2", "n1", 3)]);
   }).timeout(120_000);
 
-  it("1 000 of them in place of a hello leave the node listening", async () => {
+  it("1 000 of them in place of a handshake leave the node listening", async () => {
     const node = await startNode("n1", { limits: { logIntervalMs: 60_000 } });
     const random = new Random(fuzzSeed + 2);
     const frames = validFrames("n2");

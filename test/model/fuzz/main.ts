@@ -1,8 +1,8 @@
 /**
  * @module
- * `npm run fuzz [-- --minutes M --seed S --only NAME]`: changed inputs for every parser, for as long as wanted.
+ * `npm run fuzz [-- --minutes M --seed S --only NAME]`: feeds mutated inputs to every parser for the given time.
  *
- * Parsers run on a thread of their own, so that one that never ends is noticed, and named with its seed.
+ * Parsers run on their own thread, so that one that hangs is detected and reported with its seed.
  */
 
 import { parseArgs } from "node:util";
@@ -12,7 +12,7 @@ import { targets } from "./targets.ts";
 
 /** Longer than any input may take, by far. */
 const silenceMsMax = 20_000;
-/** Of one parser, before it is the next one's turn. */
+/** The time spent on one parser before moving to the next. */
 const turnMs = 1_000;
 
 interface Work {
@@ -56,7 +56,7 @@ async function work({ names, seed, minutes, current }: Work): Promise<Report> {
   return counts;
 }
 
-/** Gives the exit code. */
+/** Returns the exit code. */
 async function watch(asked: Omit<Work, "current">): Promise<number> {
   const current = new SharedArrayBuffer(16);
   const worker = new Worker(new URL(import.meta.url), { workerData: { ...asked, current } satisfies Work });

@@ -10,10 +10,10 @@ import { fuzzSeed } from "./random.ts";
 const connections = Number(process.env["BALSA_FUZZ_CASES"] ?? 60);
 const read = "GET /key/none?level=stale HTTP/1.1\r\nHost: localhost\r\n\r\n";
 
-/** A node that keeps writes until it is told to answer. */
+/** A node that holds writes until the test releases them. */
 class SlowNode {
   readonly node: FakeNode;
-  /** While false, each write is answered at once. */
+  /** While false, each write completes at once. */
   isSlow = true;
   readonly #held: Propose[] = [];
 
@@ -31,15 +31,15 @@ class SlowNode {
   }
 }
 
-/** No part of a value is like another, so parts that changed places show. */
+/** No two parts of a value are alike, so swapped parts are detected. */
 function valueOf(random: Random): string {
   const parts = Array.from({ length: random.pick([0, 1, 20, 400, 4000]) }, (_, at) => at.toString(36));
   return parts.join(" ");
 }
 
 /**
- * Sends the first request, and then the others in pieces, wherever they are cut. Mostly the server reads a piece before the
- * next is sent; meanwhile answers come, or not.
+ * Sends the first request, then the others in randomly split chunks. Usually the server reads a chunk before the next
+ * is sent. Responses may arrive meanwhile.
  */
 async function sendInPieces(slow: SlowNode, [first = "", ...others]: string[], random: Random): Promise<string> {
   const { port } = slow.node;
@@ -69,7 +69,7 @@ async function sendInPieces(slow: SlowNode, [first = "", ...others]: string[], r
   return received;
 }
 
-describe(`requests that are sent before earlier ones are answered (BALSA_FUZZ_SEED=${fuzzSeed})`, () => {
+describe(`pipelined requests (BALSA_FUZZ_SEED=${fuzzSeed})`, () => {
   let slow: SlowNode;
 
   before(async () => {
@@ -79,12 +79,12 @@ describe(`requests that are sent before earlier ones are answered (BALSA_FUZZ_SE
 
   after(() => slow.node.stop());
 
-  it("are all answered, and each value has its own bytes in their order", async () => {
+  it("all get a response, and each value has its own bytes in order", async () => {
     const random = new Random(fuzzSeed);
     for (let count = 0; count < connections; count++) {
       const values = new Map<string, string>();
       const requests = Array.from({ length: 1 + random.below(random.pick([3, 60])) }, (_, at) => {
-        // Between writes and reads, the later ones wait.
+        // Mixing reads with writes makes later requests wait.
         if (random.below(6) === 0) return read;
         const [path, value] = [`/key/${count}-${at}`, valueOf(random)];
         values.set(path, value);

@@ -28,7 +28,7 @@ const nastyHeads: readonly (readonly number[])[] = [
   [0xff],
 ];
 
-/** A changed copy of bytes that were valid. */
+/** A mutated copy of valid bytes. */
 export function mutated(bytes: Uint8Array, random: Random): Uint8Array {
   let copy: Uint8Array = Uint8Array.from(bytes); // The slice of a Buffer would be a view.
   for (let changes = 1 + random.below(4); changes > 0; changes -= 1) copy = mutatedOnce(copy, random);

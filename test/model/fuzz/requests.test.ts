@@ -9,10 +9,10 @@ import { fuzzSeed, mutated } from "./random.ts";
 
 const cases = 3000;
 const atOnce = 20;
-/** They are open. */
+/** The ids of open sessions. */
 const sessions = ["HcXk3v0uEmBqY2-d", "0000000000000000"] as const;
 
-/** A request whose body has the length that it says. */
+/** A request with a correct Content-Length. */
 function posted(path: string, body: string, ...fields: readonly string[]): string {
   const head = [`POST ${path} HTTP/1.1`, "Host: localhost", `Content-Length: ${body.length}`, ...fields];
   return `${[...head, "Connection: close"].join("\r\n")}\r\n\r\n${body}`;
@@ -55,14 +55,14 @@ const valid: readonly Uint8Array[] = [
   "GET /readyz?verbose HTTP/1.1\r\nHost: localhost\r\nOrigin: http://localhost\r\nConnection: close\r\n\r\n",
 ].map((text) => Buffer.from(text, "latin1"));
 
-/** Sends the bytes, says that no more come, and gives what was answered: of a watch, its beginning. */
+/** Sends the bytes, half-closes, and returns the response. For a watch, returns only its start. */
 function send(port: number, bytes: Uint8Array): Promise<string> {
   return new Promise((resolve, reject) => {
     let received = "";
     const socket = connect(port, "127.0.0.1", () => socket.end(bytes));
     socket.on("data", (chunk: Buffer) => {
       received += chunk.toString("latin1");
-      // A watch goes on for as long as somebody listens.
+      // A watch continues as long as the client is connected.
       if (received.includes("text/event-stream")) socket.destroy();
     });
     socket.on("error", (error: NodeJS.ErrnoException) => {
@@ -84,7 +84,7 @@ describe(`fuzzed requests (BALSA_FUZZ_SEED=${fuzzSeed})`, () => {
   });
   after(() => node.stop());
 
-  it(`${cases} of them are answered, or closed on, and end no node`, async () => {
+  it(`${cases} of them get a response or a close, and stop no node`, async () => {
     const random = new Random(fuzzSeed);
     const odd: string[] = [];
     for (let sent = 0; sent < cases; sent += atOnce) {

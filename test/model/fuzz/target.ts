@@ -1,6 +1,6 @@
 /**
  * @module
- * What a parser that is fuzzed promises, and one attempt to catch it breaking that.
+ * The contract of a fuzzed parser, and one attempt to make it violate that contract.
  */
 
 import { isDeepStrictEqual } from "node:util";
@@ -8,20 +8,18 @@ import { Random } from "../../../scripts/stage/random.ts";
 import { startTimer } from "./duration.ts";
 import { mutated } from "./random.ts";
 
-/** Given by a target for bytes that its parser refused in the way that it declares. */
+/** Returned by a target when its parser rejects the bytes in its declared way. */
 export const refused: unique symbol = Symbol("refused");
 
 export interface Target {
   readonly name: string;
-  /** What it has to take, made by the product's own writer where there is one. */
+  /** Inputs that it must accept, from the product's own encoder where there is one. */
   readonly valid: readonly Uint8Array[];
-  /**
-   * What the parser makes of the bytes, or `refused`. Whatever this throws is a fault. The parser may write to the bytes.
-   */
+  /** Returns the parsed value, or `rejected`. Any exception is a bug. The parser may modify the bytes. */
   readonly read: (bytes: Uint8Array) => unknown;
-  /** Writes what was read: read again, it is the same. */
+  /** Encodes a parsed value. Parsing the result must return the same value. */
   readonly write?: (value: never) => Uint8Array;
-  /** Checksums cover all that is read: it is only ever what one of `valid` says. */
+  /** Checksums cover everything that is read, so any accepted input must parse like one of `valid`. */
   readonly isSealed?: true;
   /** It reads files, so that fewer cases fit into a second. */
   readonly isSlow?: true;
@@ -33,7 +31,7 @@ export interface Attempt {
   readonly isRefused: boolean;
 }
 
-/** Calls what declares to throw errors of these names. */
+/** Calls `parse`, and returns `rejected` for errors with these names. */
 export function orRefused<T>(names: readonly string[], parse: () => T): T | typeof refused {
   try {
     return parse();
@@ -43,7 +41,10 @@ export function orRefused<T>(names: readonly string[], parse: () => T): T | type
   }
 }
 
-/** One changed input, which this seed repeats. Throws an error that names the input when the parser breaks a promise. */
+/**
+ * Tries one mutated input, determined by the seed. Throws an error that names the input if the parser violates its
+ * contract.
+ */
 export async function strike(target: Target, seed: number): Promise<Attempt> {
   const random = new Random(seed);
   const bytes = random.below(16) === 0 ? random.bytes(random.below(300)) : mutated(random.pick(target.valid), random);
@@ -68,7 +69,7 @@ async function judge(target: Target, bytes: Uint8Array): Promise<unknown> {
   return value;
 }
 
-/** The least of three times counts. */
+/** Checks the parser's run time: the best of three counts. */
 async function readInTime({ read }: Target, bytes: Uint8Array): Promise<unknown> {
   let least = Number.POSITIVE_INFINITY;
   for (let attempts = 0; attempts < 3; attempts += 1) {

@@ -9,11 +9,11 @@ const cases = { ofMemory: 2_000, ofFiles: 200 };
 describe(`fuzzed parsers (BALSA_FUZZ_SEED=${fuzzSeed})`, () => {
   for (const target of targets) {
     const count = target.isSlow ? cases.ofFiles : cases.ofMemory;
-    it(`${target.name}: ${count} changed ones are refused or understood, and none hangs`, async () => {
+    it(`${target.name}: ${count} mutated inputs are rejected or parsed, and none hangs`, async () => {
       for (const bytes of target.valid) expect(await target.read(Uint8Array.from(bytes))).to.not.equal(refused);
       let refusals = 0;
       for (let at = 0; at < count; at += 1) if ((await strike(target, fuzzSeed + at)).isRefused) refusals += 1;
-      // Otherwise the changes would be too tame.
+      // Otherwise the mutations would be too mild.
       expect(refusals).to.be.above(count / 40);
     }).timeout(60_000);
   }

@@ -33,7 +33,7 @@ const listing = { range: { from: Buffer.from("a"), to: Buffer.from("b") }, order
 const cursor = encodeCursor({ ...listing, revision: 7, digest: digestOf(listing) });
 const queries = new ReadQueryParser();
 
-/** Whose input is text, as node:http gives it: a character is a byte. */
+/** A target whose input is text as node:http provides it: one character per byte. */
 function ofText(name: string, valid: readonly string[], parse: (text: string) => unknown): Target {
   return {
     name,

@@ -8,7 +8,7 @@ import { hangMs } from "./target.ts";
 const bodyBytes = 2 * 1024 * 1024;
 const limits = { keyBytesMax: 4096, valueBytesMax: 1024 * 1024 };
 
-/** Bodies as large as are read, made to be slow. */
+/** Bodies of the maximum size, built to be slow to parse. */
 const large: readonly (readonly [what: string, body: string])[] = [
   ["many operations", `{"then":[${repeated('{"get":{"key":"a"}},')}{}]}`],
   ["many empty objects", `{"if":[${repeated("{},")}{}]}`],
@@ -26,7 +26,7 @@ function repeated(text: string): string {
   return text.repeat(Math.floor((bodyBytes - 64) / text.length));
 }
 
-/** Gives whether it was read; throws what is no refusal. */
+/** Returns whether parsing succeeded. Throws any error that is not a rejection. */
 function isRead(read: () => unknown): boolean {
   try {
     read();
@@ -39,7 +39,7 @@ function isRead(read: () => unknown): boolean {
 
 describe("hostile transactions", () => {
   for (const [what, body] of large)
-    it(`2 MiB of ${what} are refused within ${hangMs} ms`, () => {
+    it(`2 MiB of ${what} are rejected within ${hangMs} ms`, () => {
       const bytes = Buffer.from(body);
       const tookMs = durationOf(() => expect(isRead(() => parseTransaction(bytes, limits))).to.equal(false), hangMs);
       expect(tookMs).to.be.below(hangMs);

@@ -35,7 +35,7 @@ import {
 import { orRefused, refused, type Target } from "./target.ts";
 
 const malformed = ["CodecError", "PeerProtocolError"];
-const context = { limits: defaultLinkLimits, keeper: { nodeId: "n1" } };
+const context = { limits: defaultLinkLimits, localNode: { nodeId: "n1" } };
 const [key, value] = [Buffer.from("key"), Buffer.from("value")];
 const none = { kind: "none" } as const;
 
@@ -132,7 +132,7 @@ export const wireTargets: readonly Target[] = [
       encodeHelloAnswer({ accepted: true, nodeId: "n1", incarnation: hello.incarnation, levelMax: 1 }),
       encodeHelloAnswer({ accepted: false, code: "wrongCluster", detail: "it is of another cluster" }),
     ].map((frame) => frame.subarray(lengthBytes)),
-    // What is none reads as a refusal by nobody.
+    // Invalid input parses as a rejection without a version.
     read: (bytes) => {
       const answer = parseHelloAnswer(bytes);
       return !answer.accepted && answer.version === undefined ? refused : answer;

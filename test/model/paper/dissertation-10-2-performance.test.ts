@@ -1,7 +1,7 @@
 /**
  * @module
- * Dissertation §10.2: what is written in parallel (§10.2.1), what is put together and what follows without waiting
- * (§10.2.2). Bounds of the window: section-5-3-log-replication.test.ts.
+ * Dissertation §10.2: parallel disk writes (§10.2.1), batching and pipelining (§10.2.2). The limits of the window are
+ * tested in section-5-3-log-replication.test.ts.
  */
 
 import { expect } from "chai";
@@ -10,7 +10,7 @@ import type { AppendEntriesRequest } from "../../../src/raft/message.ts";
 import type { CoreCluster } from "../../support/core-cluster.ts";
 import { ledByA, termsOf } from "./support.ts";
 
-/** What a sends b when it is asked so often, each time in a turn of its own. */
+/** The appends that a sends to b for these proposals, each in its own step. */
 function appendsToB(cluster: CoreCluster, texts: readonly string[]): AppendEntriesRequest[] {
   return texts.flatMap((text) => {
     cluster.propose("a", text);
@@ -20,7 +20,7 @@ function appendsToB(cluster: CoreCluster, texts: readonly string[]): AppendEntri
 }
 
 describe("dissertation §10.2.1, writing to the leader's disk in parallel", () => {
-  it("the entry leaves for the followers in the turn in which it goes to the leader's own disk", () => {
+  it("the entry is sent to the followers in the same step as to the leader's own disk", () => {
     const cluster = ledByA();
     cluster.propose("a", "x");
     const { append, messages } = cluster.node("a").collect();
@@ -65,7 +65,7 @@ describe("dissertation §10.2.2, batching and pipelining", () => {
     expect(cluster.node("a").state.progress[1]).to.include({ id: "b", nextIndex: 5, matchIndex: 1 });
   });
 
-  it("a follower writes what arrived together at once, and acknowledges all of it by one answer", () => {
+  it("a follower writes entries that arrive together at once, and acknowledges them with one response", () => {
     const cluster = ledByA();
     const b = cluster.node("b");
     for (const append of appendsToB(cluster, ["x", "y", "z"])) cluster.deliver(append);
@@ -79,7 +79,7 @@ describe("dissertation §10.2.2, batching and pipelining", () => {
     ]);
   });
 
-  it("an append that overtakes another is refused by the consistency check, and sent again", () => {
+  it("an append that overtakes another is rejected by the consistency check, and sent again", () => {
     const cluster = ledByA();
     const [b, c] = [cluster.node("b"), cluster.node("c")];
     const [first, second, third] = appendsToB(cluster, ["x", "y", "z"]);

@@ -11,7 +11,7 @@ import { configurationOf } from "../../support/core-node.ts";
 import { ledByA } from "./support.ts";
 
 describe("dissertation §3.8, persisted state and server restarts", () => {
-  it("a server that forgets its commit index learns it anew, and executes nothing before", () => {
+  it("a server that forgets its commit index learns it again, and executes nothing until then", () => {
     const cluster = ledByA();
     for (const text of ["x", "y"]) cluster.propose("a", text);
     cluster.settle();
@@ -25,7 +25,7 @@ describe("dissertation §3.8, persisted state and server restarts", () => {
     expect(b.commands).to.deep.equal(["x", "y"]);
   });
 
-  it("a state that survives goes on where it was: no command is executed twice", () => {
+  it("a persistent state machine resumes where it was: no command is executed twice", () => {
     const cluster = ledByA();
     cluster.propose("a", "x");
     cluster.settle();
@@ -50,14 +50,14 @@ describe("dissertation §3.10, leadership transfer", () => {
     expect(cluster.node("b").commands).to.deep.equal(["x"]);
   });
 
-  it("may be asked of a follower", () => {
+  it("may be requested at a follower", () => {
     const cluster = ledByA();
     cluster.node("c").step({ kind: "transferLeadership", transferee: "b" });
     cluster.settle();
     expect(cluster.leaders.map(({ id }) => id)).to.deep.equal(["b"]);
   });
 
-  it("the prior leader stops accepting proposals, and goes on after an election timeout without success", () => {
+  it("the prior leader stops accepting proposals, and resumes after an election timeout without success", () => {
     const cluster = ledByA();
     cluster.loses = ({ from, to }) => from === "c" || to === "c";
     const a = cluster.node("a");
@@ -71,7 +71,7 @@ describe("dissertation §3.10, leadership transfer", () => {
     expect(a.commands).to.deep.equal(["y"]);
   });
 
-  it("to a learner, to itself or to nobody known is ignored", () => {
+  it("to a learner, to the leader itself or to an unknown node is ignored", () => {
     const cluster = new CoreCluster(["a", "b"], {}, configurationOf(["a"], ["b"]));
     cluster.elect("a");
     for (const transferee of ["a", "b", "nobody"]) cluster.node("a").step({ kind: "transferLeadership", transferee });
@@ -96,7 +96,7 @@ describe("dissertation §3.10, leadership transfer", () => {
     expect(cluster.leaders.map(({ id }) => id)).to.deep.equal(["c"]);
   });
 
-  it("the target campaigns without waiting for its timeout, and without asking whether it would win", () => {
+  it("the target campaigns without waiting for its timeout, and without a pre-vote", () => {
     const cluster = ledByA();
     const said: Message[] = [];
     cluster.loses = (message) => {
@@ -120,7 +120,7 @@ describe("dissertation §3.10, leadership transfer", () => {
     expect(cluster.node("a").state).to.include({ role: "follower", currentTerm: 2, votedFor: "b", transferee: null });
   });
 
-  it("a target that campaigns after the prior leader has given up costs an election, and nothing that is committed", () => {
+  it("a target that campaigns after the prior leader has given up costs an election, but no committed entry", () => {
     const cluster = ledByA();
     const late: Message[] = [];
     cluster.loses = (message) => {
@@ -141,7 +141,7 @@ describe("dissertation §3.10, leadership transfer", () => {
     for (const { commands } of cluster.nodes) expect(commands).to.deep.equal(["x"]);
   });
 
-  it("another target takes the place of the one before, which is told nothing any more", () => {
+  it("a new target replaces the previous one, which is never told to campaign", () => {
     const cluster = ledByA();
     cluster.isolate("c");
     cluster.propose("a", "x");
@@ -156,13 +156,13 @@ describe("dissertation §3.10, leadership transfer", () => {
     expect(cluster.node("c").state).to.include({ role: "follower", leaderId: "b" });
   });
 
-  it("a target that has not heard of the term yet campaigns in the one after it", () => {
+  it("a target that has not seen the current term yet campaigns in the next one", () => {
     const b = new CoreCluster(["a", "b", "c"]).node("b");
     b.step({ kind: "receive", message: { kind: "timeoutNowRequest", from: "a", to: "b", term: 5 } });
     expect(b.state).to.include({ role: "candidate", currentTerm: 6 });
   });
 
-  it("ends at once when the target is removed meanwhile: the leader takes proposals again", () => {
+  it("ends at once if the target is removed meanwhile: the leader accepts proposals again", () => {
     const cluster = ledByA();
     const a = cluster.node("a");
     cluster.loses = ({ to }) => to === "c";

@@ -1,7 +1,7 @@
 /**
  * @module
- * Dissertation ch. 4: one server at a time (§4.1), new servers (§4.2.1), a leader that goes (§4.2.2), servers that
- * disturb (§4.2.3), availability meanwhile (§4.2.4, §4.4), and several at once by joint consensus (§4.3).
+ * Dissertation ch. 4: one server at a time (§4.1), new servers (§4.2.1), removing the leader (§4.2.2), disruptive
+ * servers (§4.2.3), availability during changes (§4.2.4, §4.4), and joint consensus (§4.3).
  */
 
 import { expect } from "chai";
@@ -101,7 +101,7 @@ describe("dissertation §4.1, safety", () => {
     expect(b.state.votedFor).to.equal("d");
   });
 
-  it("the next change begins when the last one is committed, and applied here, not earlier", () => {
+  it("the next change starts only when the last one is committed and applied here", () => {
     const cluster = ledByA();
     const a = cluster.node("a");
     cluster.loses = ({ to }) => to !== "a";
@@ -118,7 +118,7 @@ describe("dissertation §4.1, safety", () => {
 });
 
 describe("dissertation §4.2.1, catching up new servers", () => {
-  /** Of a alone, with so many entries; b joins, as far as the network lets it. */
+  /** A cluster of a alone with `entries` entries, which b then joins as far as the network allows. */
   function joined(entries: number, loses: (message: Message, b: CoreNode) => boolean): CoreCluster {
     const cluster = new CoreCluster(["a"], { appendBytesMax: 1 });
     cluster.tick(1);
@@ -136,7 +136,7 @@ describe("dissertation §4.2.1, catching up new servers", () => {
     let lastToArrive = 400;
     let isStuck = true;
     const cluster = joined(1500, (message, { state }) => {
-      // The first ones only find out where its log ends.
+      // The first appends only probe for the end of its log.
       if (message.kind !== "appendEntriesRequest" || state.log.lastIndex === 0) return false;
       if (!isStuck && message.entries.length === 0) return false;
       return message.prevLogIndex + message.entries.length > lastToArrive;
@@ -158,7 +158,7 @@ describe("dissertation §4.2.1, catching up new servers", () => {
     expect(state.configuration).to.deep.include({ voters: ["a", "b"], learners: [] });
   });
 
-  it("the leader finds at once that a new server's log is empty: its refusal says how long it is", () => {
+  it("the leader finds at once that a new server's log is empty: the rejection includes the log's length", () => {
     let refusals = 0;
     const cluster = joined(500, ({ kind }) => {
       if (kind === "appendEntriesRejected") refusals += 1;
@@ -180,7 +180,7 @@ describe("dissertation §4.2.1, catching up new servers", () => {
     expect(cluster.node("b").commands).to.deep.equal(["x"]);
   });
 
-  it("nor is one that has caught up before it fell silent", () => {
+  it("a new server that caught up and then fell silent is not counted either", () => {
     const cluster = new CoreCluster(["a", "b"], {}, configurationOf(["a"], ["b"]));
     cluster.elect("a");
     cluster.tick(2);
@@ -202,7 +202,7 @@ describe("dissertation §4.2.2, removing the current leader", () => {
     cluster.change("a", one(removing("a")));
     cluster.settle();
     const { state } = cluster.node("a");
-    // By a and b the removal is committed; what follows it needs b and c.
+    // a and b commit the removal; later entries need b and c.
     expect(state.configuration.voters).to.deep.equal(["b", "c"]);
     expect(state.role).to.equal("leader");
     expect(state.log.commitIndex).to.equal(state.log.lastIndex - 1);
@@ -234,7 +234,7 @@ describe("a leader that was removed and is added again", () => {
 });
 
 describe("dissertation §4.2.3, disruptive servers", () => {
-  it("servers that hear a leader neither adopt the term of one that was removed nor vote for it", () => {
+  it("servers that hear from a leader neither adopt the term of a removed server nor vote for it", () => {
     const cluster = ledByA(["a", "b", "c"], { preVote: false });
     cluster.loses = ({ to }) => to === "c";
     cluster.change("a", one(removing("c")));
@@ -246,7 +246,7 @@ describe("dissertation §4.2.3, disruptive servers", () => {
 });
 
 describe("dissertation §4.2.4 and §4.4, availability during changes", () => {
-  it("commands are taken and executed at every step of a change", () => {
+  it("commands are accepted and executed at every step of a change", () => {
     const cluster = ledByA();
     cluster.add("d", configurationOf(["a", "b", "c"]));
     const texts: string[] = [];
@@ -268,7 +268,9 @@ describe("dissertation §4.2.4 and §4.4, availability during changes", () => {
     expect(cluster.node("d").state.configuration.voters).to.deep.equal(["a", "d"]);
   });
 
-  /** The change of `a` is under way; after so many deliveries `a` dies. Gives the others, come to rest. */
+  /**
+   * `a` proposes the change, and dies after `deliveries` messages. Returns the cluster once the others have settled.
+   */
   function afterDeath(change: ConfigurationChange, deliveries: number): CoreCluster {
     const cluster = ledByA();
     cluster.add("d", configurationOf(["a", "b", "c"]));
@@ -294,7 +296,7 @@ describe("dissertation §4.2.4 and §4.4, availability during changes", () => {
     ["a server is added", one(adding("d"))],
     ["one is removed and another added, jointly", { steps: [removing("c"), adding("d")], transition: "auto" }],
   ] as const) {
-    it(`wherever the leader dies while ${name}, the others elect one, and agree on who counts`, () => {
+    it(`wherever the leader dies while ${name}, the others elect a new one and agree on the configuration`, () => {
       const seen = new Set<string>();
       for (let deliveries = 0; deliveries < 24; deliveries += 1) {
         const cluster = afterDeath(change, deliveries);
@@ -316,7 +318,7 @@ describe("dissertation §4.2.4 and §4.4, availability during changes", () => {
 });
 
 describe("dissertation §4.3, joint consensus", () => {
-  /** Of a, b and c, in the joint configuration with a, d and e; a leads. */
+  /** A cluster of a, b and c in a joint configuration with a, d and e. a leads. */
   function joint(): CoreCluster {
     const cluster = ledByA();
     for (const id of ["d", "e"]) cluster.add(id, configurationOf(["a", "b", "c"]));
@@ -376,7 +378,7 @@ describe("dissertation §4.3, joint consensus", () => {
     expect(cluster.node("a").state).to.include({ role: "leader", currentTerm: 1 });
   });
 
-  it("no other change is taken before the joint configuration is left", () => {
+  it("no other change is accepted before the joint configuration is left", () => {
     const cluster = joint();
     cluster.change("a", one(removing("e")), 3);
     cluster.settle();

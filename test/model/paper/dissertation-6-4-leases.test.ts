@@ -1,6 +1,6 @@
 /**
  * @module
- * Leases of leaders (dissertation §6.4.1), and the rules without which they would lie.
+ * Leader leases (dissertation §6.4.1), and the rules that make them safe.
  */
 
 import { expect } from "chai";
@@ -20,7 +20,7 @@ function leasedByA(): CoreCluster {
   return cluster;
 }
 
-/** Does the node answer at once, as its clock stands, asking nobody? */
+/** Whether the node grants a read at `nowMs` without sending a message. */
 function answersAlone(node: CoreNode, nowMs: number, readId = 1): boolean {
   node.step({ kind: "clock", nowMs });
   node.step({ kind: "leaseRead", readId });
@@ -45,7 +45,7 @@ function preVoteRequest(term: number, to: string): Message {
   return { kind: "preVoteRequest", committed: noneCommitted, from: "c", to, term, lastLogIndex: 99, lastLogTerm: 99 };
 }
 
-/** Whether the node gives the vote it is asked for, or would. */
+/** Whether the node grants the vote or pre-vote. */
 function grants(node: CoreNode, message: Message): boolean {
   node.step({ kind: "receive", message });
   const said = [...node.collect().messages];
@@ -62,7 +62,7 @@ describe("dissertation §6.4.1, leases", () => {
     expect(a.granted).to.deep.equal([{ readId: 1, readIndex: a.state.log.commitIndex }]);
   });
 
-  it("a follower asks the leader, and is answered at once", () => {
+  it("a follower asks the leader, which responds at once", () => {
     const cluster = leasedByA();
     const b = cluster.node("b");
     b.step({ kind: "leaseRead", readId: 1 });
@@ -86,7 +86,7 @@ describe("dissertation §6.4.1, leases", () => {
     expect(a.granted).to.have.length(1);
   });
 
-  it("the lease is counted from when the heartbeats were sent, however late the answers come", () => {
+  it("the lease counts from when the heartbeats were sent, however late the responses arrive", () => {
     const cluster = leasedByA();
     const a = cluster.node("a");
     const late: Message[] = [];
@@ -102,7 +102,7 @@ describe("dissertation §6.4.1, leases", () => {
     expect(answersAlone(a, sentAtMs + leaseMs, 2)).to.equal(false);
   });
 
-  it("it is over before one of those who gave it may elect another, though no tick has passed at the leader", () => {
+  it("the lease expires before any follower that granted it may elect another leader, even without a tick at the leader", () => {
     const cluster = leasedByA();
     const heardAtMs = cluster.nowMs;
     cluster.isolate("a");
@@ -117,7 +117,7 @@ describe("dissertation §6.4.1, leases", () => {
     expect(grants(b, voteRequest(2, "b"))).to.equal(true);
   });
 
-  it("without a lease, a read that would do with one is confirmed like a linearizable one", () => {
+  it("without a lease, a lease read is confirmed like a linearizable read", () => {
     const cluster = leasedByA();
     const a = cluster.node("a");
     cluster.nowMs += leaseMs;
@@ -129,7 +129,7 @@ describe("dissertation §6.4.1, leases", () => {
     expect(a.granted).to.have.length(1);
   });
 
-  it("a leader that has committed nothing in its term has none (§8)", () => {
+  it("a leader that has committed nothing in its term has no lease (§8)", () => {
     const cluster = ledByA(["a", "b", "c"], { voteHoldMs: electionTimeoutMs });
     cluster.tick(15, ["a"]);
     cluster.loses = ({ kind }) => kind === "appendEntriesRequest";
@@ -143,7 +143,7 @@ describe("dissertation §6.4.1, leases", () => {
     expect(cluster.node("b").granted).to.have.length(1);
   });
 
-  it("a leader alone keeps no lease, and one that is deposed loses it at once", () => {
+  it("a single-voter leader keeps no lease, and a deposed leader loses it at once", () => {
     const cluster = leasedByA();
     cluster.isolate("a");
     cluster.tick(9, ["a"]);
@@ -156,8 +156,8 @@ describe("dissertation §6.4.1, leases", () => {
   });
 });
 
-describe("what a lease rests on", () => {
-  it("a node that has heard a leader elects nobody, itself included, for an election timeout by its clock, not by ticks", () => {
+describe("the vote hold that a lease relies on", () => {
+  it("a node votes for no candidate, itself included, for an election timeout after leader contact, by its clock and not by ticks", () => {
     const cluster = leasedByA();
     const b = cluster.node("b");
     for (let tick = 0; tick < 50; tick += 1) b.step({ kind: "tick" });
@@ -171,7 +171,7 @@ describe("what a lease rests on", () => {
     expect(b.state.role).to.equal("preCandidate");
   });
 
-  it("nor when it has forgotten the leader: a reset connection begins no early campaign", () => {
+  it("the hold lasts when the node has forgotten the leader: a reset connection starts no early campaign", () => {
     const cluster = leasedByA();
     const b = cluster.node("b");
     b.step({ kind: "peerDisconnected", peer: "a" });
@@ -183,7 +183,7 @@ describe("what a lease rests on", () => {
     expect(cluster.leaders).to.have.length(1);
   });
 
-  it("nor for an election timeout after its start: it may have given its word just before", () => {
+  it("the hold applies for an election timeout after startup: the node may have granted a lease just before", () => {
     const cluster = leasedByA();
     const b = cluster.node("b");
     b.crash();
@@ -199,7 +199,7 @@ describe("what a lease rests on", () => {
     expect(grants(b, voteRequest(2, "b"))).to.equal(true);
   });
 
-  it("a leader that has told another to campaign has no lease in that term any more, whatever becomes of it", () => {
+  it("a leader that has told another node to campaign has no lease for the rest of its term, whatever the result", () => {
     const cluster = leasedByA();
     cluster.loses = ({ kind }) => kind === "timeoutNowRequest";
     const a = cluster.node("a");
@@ -211,7 +211,7 @@ describe("what a lease rests on", () => {
     expect(answersAlone(a, cluster.nowMs, 2)).to.equal(false);
   });
 
-  it("who campaigns because the leader told it to is elected at once, and leads with a lease", () => {
+  it("the target of a transfer is elected at once, and leads with a lease", () => {
     const cluster = leasedByA();
     cluster.node("a").step({ kind: "transferLeadership", transferee: "b" });
     cluster.settle();
@@ -220,7 +220,7 @@ describe("what a lease rests on", () => {
     expect(answersAlone(cluster.node("b"), cluster.nowMs)).to.equal(true);
   });
 
-  it("a quorum is one of the members of now: of a joint configuration, of both halves", () => {
+  it("a lease needs a quorum of the current members: in a joint configuration, of both halves", () => {
     const cluster = leasedByA();
     cluster.change("a", {
       steps: [
@@ -239,7 +239,7 @@ describe("what a lease rests on", () => {
 });
 
 describe("without lease reads", () => {
-  it("a read that would do with a lease is confirmed by a majority, at the leader and at a follower", () => {
+  it("a lease read is confirmed by a majority, at the leader and at a follower", () => {
     const cluster = ledByA(undefined, { readConfirmation: "round" });
     cluster.tick(3);
     for (const id of ["a", "b"]) {

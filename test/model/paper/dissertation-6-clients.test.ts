@@ -16,7 +16,7 @@ import { bytes, origin, Rows } from "../../unit/kv/support.ts";
 import { ledByA } from "./support.ts";
 
 describe("dissertation §6.2, routing requests to the leader", () => {
-  it("followers keep track of the leader, and hand on to the new one as soon as they hear of it", () => {
+  it("followers keep track of the leader, and forward to a new one as soon as they learn of it", () => {
     const cluster = ledByA();
     cluster.node("a").step({ kind: "transferLeadership", transferee: "b" });
     cluster.settle();
@@ -26,7 +26,7 @@ describe("dissertation §6.2, routing requests to the leader", () => {
     for (const { commands } of cluster.nodes) expect(commands).to.deep.equal(["x"]);
   });
 
-  it("they discard it when they campaign: nobody hands on in a circle, who knows of no leader says so", () => {
+  it("they discard it when they campaign: nothing is forwarded in a circle, and a node without a leader reports that", () => {
     const cluster = ledByA();
     cluster.isolate("a");
     cluster.loses = ({ from, to }) => from === "a" || to === "a" || from === "b" || to === "b";
@@ -38,7 +38,7 @@ describe("dissertation §6.2, routing requests to the leader", () => {
     expect(b.proposals).to.deep.equal({ accepted: [], refused: [{ proposalId: 7, reason: "noLeader" }] });
   });
 
-  it("and when the term changes", () => {
+  it("they discard it when the term changes", () => {
     const cluster = ledByA();
     const b = cluster.node("b");
     cluster.deliver({ kind: "heartbeatResponse", from: "c", to: "b", term: 2, readRound: 0 });
@@ -51,7 +51,7 @@ describe("dissertation §6.2, routing requests to the leader", () => {
 
 let sequence = 0;
 
-/** A put that its client knows again by its idempotency key. */
+/** A put with an idempotency key. */
 function keyed(key: string, value: string): Command {
   const idempotency = { key: bytes(key), requestHash: new Uint8Array(16).fill(1) };
   const condition = { kind: "none" } as const;
@@ -70,7 +70,7 @@ function machineEntry(entry: Entry): MachineEntry {
   return { kind: "command", term, time, command: decodeCommand(entry.command) };
 }
 
-/** The state that a node's log makes, and what its commands were answered. */
+/** The state that results from a node's log, and the results of its commands. */
 function executed(node: CoreNode): { readonly rows: Rows; readonly results: unknown[] } {
   const rows = new Rows();
   const { results } = rows.apply(node.disk.applied.map(machineEntry));
@@ -78,7 +78,7 @@ function executed(node: CoreNode): { readonly rows: Rows; readonly results: unkn
 }
 
 describe("dissertation §6.3, linearizable semantics", () => {
-  it("a command whose leader crashed before it answered is executed once, and answered as the first time", () => {
+  it("a command whose leader crashed before responding is executed once, and its retry gets the first result", () => {
     const cluster = ledByA();
     propose(cluster.node("a"), keyed("k", "1"));
     cluster.settle();
@@ -104,7 +104,7 @@ describe("dissertation §6.3, linearizable semantics", () => {
     propose(cluster.node("a"), keyed("k", "1"));
     cluster.settle();
     cluster.node("c").crash();
-    // Ten minutes of the leader's ticks, while c has none.
+    // Ten minutes of ticks at the leader, and none at c.
     cluster.tick(6_000);
     propose(cluster.node("a"), keyed("later", "2"));
     propose(cluster.node("a"), keyed("k", "3"));
@@ -120,7 +120,7 @@ describe("dissertation §6.3, linearizable semantics", () => {
 });
 
 describe("dissertation §6.4, processing read-only queries", () => {
-  it("the read index is the commit index when the read was asked, not when it is confirmed", () => {
+  it("the read index is the commit index at the time of the request, not of its confirmation", () => {
     const cluster = ledByA();
     const a = cluster.node("a");
     cluster.loses = ({ kind }) => kind === "heartbeatResponse";
@@ -136,7 +136,7 @@ describe("dissertation §6.4, processing read-only queries", () => {
     expect(a.granted).to.deep.equal([{ readId: 1, readIndex: asked }]);
   });
 
-  it("a follower that is behind learns how far its state must come, however far it has", () => {
+  it("a lagging follower learns the index that its state must reach, however far behind it is", () => {
     const cluster = ledByA();
     cluster.loses = ({ kind, to }) => kind === "appendEntriesRequest" && to === "c";
     cluster.propose("a", "acknowledged");
@@ -148,7 +148,7 @@ describe("dissertation §6.4, processing read-only queries", () => {
     expect(c.disk.appliedIndex).to.be.lessThan(c.granted[0]?.readIndex ?? 0);
   });
 
-  it("any number of reads that have gathered meanwhile is confirmed by one round: a message to each, and one back", () => {
+  it("one round confirms any number of waiting reads: one message to each follower, and one back", () => {
     const cluster = ledByA();
     const a = cluster.node("a");
     a.step({ kind: "readIndex", readId: 1 });

@@ -210,7 +210,7 @@ describe("§5.2 Leader election", () => {
     expect(cluster.leaders[0]?.state.currentTerm).to.be.greaterThan(1);
   });
 
-  it("election timeouts are chosen randomly from a fixed interval, anew for each election", () => {
+  it("election timeouts are chosen randomly from a fixed interval, again for each election", () => {
     const drawn = new Set<number>();
     const a = new CoreCluster(["a", "b", "c"], { preVote: false, electionTimeoutTicks: 10 }).node("a");
     for (let election = 0; election < 100; election += 1) {
@@ -260,7 +260,7 @@ describe("dissertation §9.6, pre-votes", () => {
     expect(answer).to.include({ kind: "preVoteResponse", voteGranted: true, term: 5 });
   });
 
-  it("a pre-candidate behind the term of the others learns it from their refusal", () => {
+  it("a pre-candidate behind the term of the others learns it from their rejection", () => {
     const a = new CoreCluster(["a", "b", "c"]).node("a");
     a.step({ kind: "campaign" });
     a.step({
@@ -270,7 +270,7 @@ describe("dissertation §9.6, pre-votes", () => {
     expect(a.state).to.include({ currentTerm: 8, role: "follower" });
   });
 
-  it("a grant of an older campaign is not counted", () => {
+  it("a grant from an older campaign is not counted", () => {
     const a = new CoreCluster(["a", "b", "c"]).node("a");
     a.step({ kind: "campaign" });
     a.step({
@@ -289,10 +289,10 @@ describe("dissertation §6.2 and §4.2.3, the quorum is checked", () => {
     expect(cluster.node("a").state.role).to.equal("follower");
   });
 
-  it("it does so within one timeout after it heard a majority last, when that is checked each tick", () => {
+  it("it does so within one timeout of its last contact with a majority, if that is checked each tick", () => {
     for (const [checkQuorum, ticksMax] of [["eachTick", 10] as const, [true, 19] as const]) {
       const cluster = ledByA(["a", "b", "c"], { checkQuorum });
-      // In the middle of a window of the other way to check.
+      // In the middle of a window of the periodic check.
       cluster.tick(5);
       cluster.isolate("a");
       let ticks = 0;
@@ -319,7 +319,7 @@ describe("dissertation §6.2 and §4.2.3, the quorum is checked", () => {
     expect(a.state.role).to.equal("leader");
   });
 
-  it("votes are no heartbeats: one that nobody has answered since its election steps down after the first timeout", () => {
+  it("votes do not count as heartbeats: a leader without any response since its election steps down after the first timeout", () => {
     const cluster = new CoreCluster(["a", "b", "c"]);
     cluster.loses = ({ kind }) => kind === "appendEntriesMatched" || kind === "heartbeatResponse";
     const a = cluster.elect("a");
@@ -329,7 +329,7 @@ describe("dissertation §6.2 and §4.2.3, the quorum is checked", () => {
     expect(a.state.role).to.equal("follower");
   });
 
-  it("a leader that still hears a majority leads on", () => {
+  it("a leader that still hears from a majority stays leader", () => {
     const cluster = ledByA();
     cluster.isolate("c");
     cluster.tick(50, ["a", "b"]);
@@ -375,7 +375,7 @@ describe("dissertation §6.2 and §4.2.3, the quorum is checked", () => {
     expect(b.state).to.include({ currentTerm: 7, votedFor: "c" });
   });
 
-  it("a node stuck at a higher term makes the leader begin a new one, so that it can follow", () => {
+  it("a node stuck at a higher term makes the leader start a new term, so that it can follow", () => {
     const cluster = ledByA();
     const c = cluster.node("c");
     c.crash();

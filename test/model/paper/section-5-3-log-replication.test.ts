@@ -26,7 +26,7 @@ describe("§5.3 Log replication", () => {
     ]);
   });
 
-  it("all commands that came in one turn leave in one append a follower and one write", () => {
+  it("all commands of one step go out in one append per follower and one write", () => {
     const cluster = ledByA();
     const a = cluster.node("a");
     for (const text of ["x", "y", "z"]) cluster.propose("a", text);
@@ -220,7 +220,7 @@ describe("§5.3 Log replication", () => {
     });
   }
 
-  it("rejections bypass all conflicting entries of a term: one round trip a term, not one an entry", () => {
+  it("rejections bypass all conflicting entries of a term: one round trip per term, not per entry", () => {
     const cluster = new CoreCluster(["a", "b", "c"], { preVote: false });
     const shared = [1, 1, 1];
     bootWith(cluster.node("a"), [...shared, ...repeated(3, 500)]);
@@ -238,7 +238,7 @@ describe("§5.3 Log replication", () => {
     expect(rejections).to.be.within(1, 3);
   });
 
-  it("appends follow each other without waiting for answers, within a window (dissertation §10.2.2)", () => {
+  it("appends are pipelined without waiting for responses, within a window (dissertation §10.2.2)", () => {
     const cluster = ledByA(["a", "b", "c"], { inflightMessagesMax: 3 });
     const a = cluster.node("a");
     let sent = 0;
@@ -260,7 +260,7 @@ describe("§5.3 Log replication", () => {
     expect(sent).to.equal(2);
   });
 
-  it("an append is bounded by bytes but takes one entry at least", () => {
+  it("an append is bounded by bytes but holds at least one entry", () => {
     const cluster = ledByA(["a", "b", "c"], { appendBytesMax: 100 });
     const commands = ["x".repeat(500), "y", "z"].map(bytesOfText);
     cluster.node("a").step({ kind: "propose", proposalId: 1, proposal: { kind: "commands", commands } });
@@ -275,7 +275,7 @@ describe("§5.3 Log replication", () => {
 });
 
 describe("heartbeats", () => {
-  it("are as many ticks apart as is asked for", () => {
+  it("are sent at the configured interval", () => {
     const cluster = ledByA(["a", "b", "c"], { heartbeatTicks: 3 });
     const a = cluster.node("a");
     const sent: number[] = [];

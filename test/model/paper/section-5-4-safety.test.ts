@@ -52,7 +52,7 @@ describe("§5.4.2 Committing entries from previous terms", () => {
     bootWith(cluster.node("s5"), [1, 3], 3);
     cluster.settle();
     const s1 = cluster.node("s1");
-    // The entry of term 4 reaches nobody; that of term 2 is acknowledged by s2 and s3.
+    // The entry of term 4 reaches no follower; that of term 2 is acknowledged by s2 and s3.
     cluster.loses = ({ kind, to }) => kind === "appendEntriesRequest" || to === "s5";
     s1.step({ kind: "campaign" });
     cluster.settle();
@@ -62,7 +62,7 @@ describe("§5.4.2 Committing entries from previous terms", () => {
     }
     expect(s1.state.log.commitIndex).to.equal(0);
 
-    // (d): so S5 may still be elected and overwrite it. It waits until nobody is loyal to s1 any more.
+    // (d): so S5 may still be elected and overwrite it. It waits until no node considers s1 a live leader.
     s1.crash();
     cluster.heal();
     const s5 = cluster.node("s5");
@@ -94,7 +94,7 @@ describe("§5.4.2 Committing entries from previous terms", () => {
   });
 });
 
-describe("Figure 2, persistent state: durable before an answer leaves", () => {
+describe("Figure 2, persistent state: durable before a response is sent", () => {
   it("an append is acknowledged when its write is durable, not before", () => {
     const cluster = ledByA();
     const [a, b] = [cluster.node("a"), cluster.node("b")];
@@ -108,7 +108,7 @@ describe("Figure 2, persistent state: durable before an answer leaves", () => {
     expect(answer).to.include({ kind: "appendEntriesMatched", matchIndex: 2 });
   });
 
-  it("an acknowledgement of the disk does not bless entries that were overwritten in between", () => {
+  it("a disk acknowledgement does not cover entries that were overwritten in between", () => {
     const b = new CoreCluster(["a", "b", "c"]).node("b");
     const receive = (term: number, terms: readonly number[]): void => {
       b.step({
@@ -133,7 +133,7 @@ describe("Figure 2, persistent state: durable before an answer leaves", () => {
     };
     receive(1, [1, 1]);
     receive(2, [2, 2]);
-    // The very entry of the first write is back, but it will be overwritten on disk before it is there again.
+    // The entry of the first write is back in memory, but the disk will overwrite it before writing it again.
     receive(3, [1, 3]);
     b.persist();
     expect(b.state.log.persistedIndex).to.equal(0);

@@ -28,7 +28,7 @@ describe("§5.5 Follower and candidate crashes", () => {
     expect(b.commands).to.deep.equal(["x"]);
   });
 
-  it("so is the question for a vote, without which there is no majority", () => {
+  it("a vote request is retried too, if there is no majority without that vote", () => {
     const cluster = new CoreCluster(["a", "b"], { preVote: false });
     cluster.node("b").crash();
     cluster.tick(200);
@@ -38,7 +38,7 @@ describe("§5.5 Follower and candidate crashes", () => {
     expect(cluster.leaders).to.have.lengthOf(1);
   });
 
-  it("a server that crashes after an append and before its answer gets it again, and ignores what its log holds", () => {
+  it("a server that crashes between an append and its response gets it again, and ignores what its log holds", () => {
     const cluster = ledByA();
     const b = cluster.node("b");
     cluster.propose("a", "x");
@@ -57,7 +57,7 @@ describe("§5.5 Follower and candidate crashes", () => {
     expect(b.commands).to.deep.equal(["x"]);
   });
 
-  it("a server that crashes after a vote and before its answer is asked again, and gives the same vote to the same", () => {
+  it("a server that crashes between a vote and its response is asked again, and votes for the same candidate", () => {
     const cluster = new CoreCluster(["a", "b", "c"], { preVote: false });
     const a = cluster.node("a");
     const b = cluster.node("b");
@@ -79,7 +79,7 @@ describe("§5.5 Follower and candidate crashes", () => {
     }
   });
 
-  it("requests and answers that arrive twice cause no harm", () => {
+  it("requests and responses that arrive twice cause no harm", () => {
     const cluster = new CoreCluster(["a", "b", "c"]);
     cluster.loses = (message) => {
       cluster.network.push(message);

@@ -1,6 +1,7 @@
 /**
  * @module
- * §6 of the extended Raft paper: members come and go. Sentence by sentence from the dissertation: dissertation-4.
+ * §6 of the extended Raft paper: membership changes. The dissertation's sentences are in
+ * dissertation-4-membership.test.ts.
  */
 
 import { expect } from "chai";
@@ -11,8 +12,8 @@ import { CoreCluster } from "../../support/core-cluster.ts";
 import { configurationOf, memberOf, noneCommitted } from "../../support/core-node.ts";
 import { ledByA } from "./support.ts";
 
-describe("a cluster begins", () => {
-  it("by an entry that makes its first node the only voter, which leads without waiting for a timeout", () => {
+describe("bootstrapping a cluster", () => {
+  it("an entry makes the first node the only voter, which leads without waiting for a timeout", () => {
     const cluster = new CoreCluster(["a"], {}, emptyConfiguration);
     bootstrap(cluster.node("a").state, memberOf("a"));
     cluster.settle();
@@ -21,7 +22,7 @@ describe("a cluster begins", () => {
     expect(state.configuration).to.deep.equal(configurationOf(["a"]));
   });
 
-  it("goes on when the founder crashed between writing that entry and executing it", () => {
+  it("resumes if the bootstrap node crashed between writing that entry and executing it", () => {
     const cluster = new CoreCluster(["a"], {}, emptyConfiguration);
     const a = cluster.node("a");
     bootstrap(a.state, memberOf("a"));
@@ -60,7 +61,7 @@ describe("dissertation §4.1 and §4.2", () => {
     expect(cluster.node("b").commands).to.deep.equal(["x"]);
   });
 
-  it("a learner that is to stay one is not promoted, does not count and does not campaign", () => {
+  it("a permanent learner is not promoted, does not count and does not campaign", () => {
     const cluster = new CoreCluster(["a", "b"], {}, configurationOf(["a"], ["b"]));
     cluster.elect("a");
     cluster.node("b").crash();
@@ -73,7 +74,7 @@ describe("dissertation §4.1 and §4.2", () => {
     expect(cluster.node("b").state.role).to.equal("follower");
   });
 
-  it("a learner that is asked for its vote gives it: it may have been promoted without knowing", () => {
+  it("a learner grants a vote request: it may have been promoted without knowing", () => {
     const b = new CoreCluster(["a", "b"], {}, configurationOf(["a"], ["b"])).node("b");
     const message = {
       kind: "requestVoteRequest",
@@ -88,7 +89,7 @@ describe("dissertation §4.1 and §4.2", () => {
     expect(b.state.votedFor).to.equal("a");
   });
 
-  it("nor does it stay loyal to a leader that has been silent for an election timeout", () => {
+  it("a learner stops rejecting candidates once its leader has been silent for an election timeout", () => {
     const cluster = new CoreCluster(["a", "b", "c"], {}, configurationOf(["a", "b"], ["c"]));
     cluster.elect("a");
     const c = cluster.node("c");
@@ -128,7 +129,7 @@ describe("dissertation §4.1 and §4.2", () => {
     expect(fresh.node("a").proposals.refused).to.deep.equal([{ proposalId: 3, reason: "configurationPending" }]);
   });
 
-  it("refused changes say why", () => {
+  it("a rejected change reports the reason", () => {
     const cluster = new CoreCluster(["a", "b"], {}, configurationOf(["a"], ["b"]));
     cluster.elect("a");
     const remove = (nodeId: string, proposalId: number): void =>
@@ -156,7 +157,7 @@ describe("dissertation §4.1 and §4.2", () => {
     expect(cluster.node("a").state.role).to.equal("follower");
   });
 
-  it("who remains alone leaves it the time to take its leave, and campaigns when it is gone", () => {
+  it("the last remaining voter gives the removed leader time to hand over, and campaigns once it is gone", () => {
     const cluster = ledByA(["a", "b"]);
     cluster.change("a", { steps: [{ kind: "remove", nodeId: "a" }], transition: "auto" });
     const b = cluster.node("b");
@@ -184,7 +185,7 @@ describe("dissertation §4.1 and §4.2", () => {
 });
 
 describe("§6, joint consensus", () => {
-  it("several voters change through a joint configuration that is left by itself", () => {
+  it("several voters change through a joint configuration that is left automatically", () => {
     const cluster = ledByA();
     for (const id of ["d", "e"]) cluster.add(id, configurationOf(["a", "b", "c"]));
     cluster.change("a", {
@@ -201,7 +202,7 @@ describe("§6, joint consensus", () => {
     }
   });
 
-  it("which the leader does as soon as it is applied, without waiting for a tick", () => {
+  it("the leader leaves it as soon as it is applied, without waiting for a tick", () => {
     const cluster = ledByA();
     cluster.add("d", configurationOf(["a", "b", "c"]));
     const added = { kind: "addVoter", nodeId: "d", member: memberOf("d") } as const;

@@ -42,7 +42,7 @@ describe("§8 Client interaction", () => {
     expect(cluster.node("b").disk.applied.map(({ kind }) => kind)).to.deep.equal(["noop"]);
   });
 
-  it("a follower hands a proposal to the leader, and executes it itself", () => {
+  it("a follower forwards a proposal to the leader, and executes it itself", () => {
     const cluster = ledByA();
     const b = cluster.node("b");
     cluster.propose("b", "x", 7);
@@ -51,7 +51,7 @@ describe("§8 Client interaction", () => {
     expect(b.commands).to.deep.equal(["x"]);
   });
 
-  it("nobody hands a proposal on twice, and only the leader of the term it names appends it", () => {
+  it("a proposal is never forwarded twice, and only the leader of the term that it names appends it", () => {
     const cluster = ledByA();
     cluster.propose("b", "x", 7);
     cluster.turn(cluster.node("b"));
@@ -65,19 +65,19 @@ describe("§8 Client interaction", () => {
     expect(cluster.node("a").state).to.include({ role: "leader", currentTerm: 3 });
     cluster.deliver(forward);
     cluster.settle();
-    // Nor does it refuse: that an entry of a later term is applied says enough.
+    // It is not rejected either: applying an entry of a later term settles it.
     expect(cluster.node("b").proposals.refused).to.deep.equal([]);
     expect(cluster.node("b").commands).to.deep.equal([]);
   });
 
-  it("without a leader a proposal is refused", () => {
+  it("without a leader a proposal is rejected", () => {
     const cluster = new CoreCluster(["a", "b", "c"]);
     cluster.propose("a", "x", 7);
     cluster.settle();
     expect(cluster.node("a").proposals.refused).to.deep.equal([{ proposalId: 7, reason: "noLeader" }]);
   });
 
-  it("uncommitted bytes are bounded, and given back when the entries are executed", () => {
+  it("uncommitted bytes are bounded, and released when the entries are executed", () => {
     // An entry counts for 32 bytes and its command.
     const cluster = ledByA(["a", "b", "c"], { uncommittedBytesMax: 2 * 82 });
     cluster.isolate("a");
@@ -95,16 +95,16 @@ describe("§8 Client interaction", () => {
       proposal: { kind: "commands", commands: [bytesOfText("x".repeat(1000))] },
     });
     cluster.settle();
-    // However large, one goes when nothing else is under way.
+    // An entry of any size is accepted when no other is in flight.
     expect(a.commands).to.have.length(3);
   });
 });
 
 describe("dissertation §6.4, linearizable reads", () => {
-  it("the leader answers only after a majority has answered heartbeats sent after the ask", () => {
+  it("the leader grants a read only after a majority has acknowledged heartbeats sent after the request", () => {
     const cluster = ledByA();
     const a = cluster.node("a");
-    // Answers of an earlier round prove nothing.
+    // Responses to an earlier round prove nothing.
     a.step({ kind: "readIndex", readId: 1 });
     cluster.settle();
     expect(a.granted).to.deep.equal([{ readId: 1, readIndex: 1 }]);
@@ -127,7 +127,7 @@ describe("dissertation §6.4, linearizable reads", () => {
     expect(a.granted).to.have.length(50);
   });
 
-  it("a leader that has committed nothing in its term waits with its answer", () => {
+  it("a leader that has committed nothing in its term delays its response", () => {
     const cluster = new CoreCluster(["a", "b", "c"]);
     cluster.loses = ({ kind }) => kind === "appendEntriesRequest";
     const a = cluster.elect("a");
@@ -139,7 +139,7 @@ describe("dissertation §6.4, linearizable reads", () => {
     expect(a.granted).to.deep.equal([{ readId: 1, readIndex: 1 }]);
   });
 
-  it("a deposed leader does not answer from what it has; the read goes to the new one", () => {
+  it("a deposed leader does not serve from its own state; the read goes to the new leader", () => {
     const cluster = ledByA();
     const a = cluster.node("a");
     cluster.isolate("a");
@@ -155,7 +155,7 @@ describe("dissertation §6.4, linearizable reads", () => {
     expect(a.granted).to.deep.equal([{ readId: 1, readIndex: 3 }]);
   });
 
-  it("is given up after two election timeouts, on a follower and on a leader without a quorum", () => {
+  it("a read fails after two election timeouts, on a follower and on a leader without a quorum", () => {
     const cluster = new CoreCluster(["a", "b", "c"], { checkQuorum: false, pendingReadsMax: 1 });
     cluster.elect("a");
     cluster.loses = () => true;
@@ -174,7 +174,7 @@ describe("dissertation §6.4, linearizable reads", () => {
     expect(cluster.node("a").granted.map(({ readId }) => readId)).to.deep.equal([2]);
   });
 
-  it("works at a follower, whose lost questions are asked again", () => {
+  it("a read works at a follower, which resends lost requests", () => {
     const cluster = ledByA();
     cluster.loses = ({ kind }) => kind === "readIndexRequest";
     const b = cluster.node("b");
@@ -186,7 +186,7 @@ describe("dissertation §6.4, linearizable reads", () => {
     expect(b.granted).to.deep.equal([{ readId: 1, readIndex: 1 }]);
   });
 
-  it("one that is asked twice is answered once, and each that is asked at all", () => {
+  it("a read that is requested twice is granted once, and every requested read is granted", () => {
     const cluster = ledByA(undefined, { readConfirmation: "round" });
     const b = cluster.node("b");
     for (const readId of [1, 2, 3]) b.step({ kind: "readIndex", readId });
@@ -204,7 +204,7 @@ describe("dissertation §6.4, linearizable reads", () => {
     expect(answers).to.equal(3);
   });
 
-  it("is asked again every second heartbeat, by who does not lead", () => {
+  it("a follower resends the request every second heartbeat", () => {
     const cluster = ledByA();
     for (const id of ["a", "b"]) cluster.node(id).step({ kind: "readIndex", readId: 1 });
     const asked: string[] = [];
@@ -217,7 +217,7 @@ describe("dissertation §6.4, linearizable reads", () => {
     expect(asked).to.deep.equal(Array(4).fill("b a"));
   });
 
-  it("asked without a leader, waits for one, within a bound", () => {
+  it("a read without a leader waits for one, within a limit", () => {
     const cluster = new CoreCluster(["a", "b", "c"], { pendingReadsMax: 2 });
     const b = cluster.node("b");
     for (const readId of [1, 2, 3]) b.step({ kind: "readIndex", readId });
@@ -228,7 +228,7 @@ describe("dissertation §6.4, linearizable reads", () => {
     expect(b.granted.map(({ readId }) => readId)).to.deep.equal([1, 2]);
   });
 
-  it("an answer to an earlier process of the node is not taken for one to this", () => {
+  it("a response to an earlier process of the node is not mistaken for one to the current process", () => {
     const cluster = ledByA();
     const b = cluster.node("b");
     b.step({ kind: "readIndex", readId: 1 });
@@ -252,7 +252,7 @@ describe("dissertation §6.4, linearizable reads", () => {
     expect(b.granted).to.deep.equal([]);
   });
 
-  it("a single voter answers at once", () => {
+  it("a single voter grants a read at once", () => {
     const cluster = ledByA(["a"]);
     const a = cluster.node("a");
     a.step({ kind: "readIndex", readId: 1 });
@@ -261,7 +261,7 @@ describe("dissertation §6.4, linearizable reads", () => {
 });
 
 describe("cluster time", () => {
-  it("goes on from the last entry of the leader's log, by ticks alone, and never back", () => {
+  it("continues from the last entry of the leader's log, advances only by ticks, and never decreases", () => {
     const cluster = ledByA(["a", "b", "c"], { tickMs: 100 });
     cluster.tick(5);
     cluster.propose("a", "x");
@@ -276,8 +276,8 @@ describe("cluster time", () => {
   });
 });
 
-describe("a leader whose own disk stands still", () => {
-  it("hands over to the follower that goes on", () => {
+describe("a leader whose own disk stalls", () => {
+  it("hands over to the follower that makes progress", () => {
     const cluster = ledByA(["a", "b", "c"], { electionTimeoutTicks: 4 });
     const a = cluster.node("a");
     a.persist = () => false;
@@ -287,7 +287,7 @@ describe("a leader whose own disk stands still", () => {
     expect(cluster.leaders).to.have.length(1);
   });
 
-  it("or whose own state machine does, hands over as well", () => {
+  it("also hands over if its state machine stalls", () => {
     const cluster = ledByA(["a", "b", "c"], { electionTimeoutTicks: 4 });
     const a = cluster.node("a");
     a.apply = () => false;
@@ -301,7 +301,7 @@ describe("a leader whose own disk stands still", () => {
     expect(cluster.leaders).to.have.length(1);
   });
 
-  it("but not while it is merely slow", () => {
+  it("does not hand over while it is merely slow", () => {
     const cluster = ledByA(["a", "b", "c"], { electionTimeoutTicks: 4, applyingBytesMax: 1 });
     const a = cluster.node("a");
     const apply = a.apply.bind(a);
@@ -315,7 +315,7 @@ describe("a leader whose own disk stands still", () => {
     expect(a.state.log.appliedIndex).to.be.lessThan(a.state.log.commitIndex);
   });
 
-  it("leads on when everybody's disk does", () => {
+  it("stays leader if all disks stall", () => {
     const cluster = ledByA(["a", "b", "c"], { electionTimeoutTicks: 4 });
     for (const node of cluster.nodes) node.persist = () => false;
     cluster.propose("a", "x");

@@ -67,7 +67,7 @@ describe("§7 Log compaction", () => {
     expect(messages).to.deep.equal([{ kind: "appendEntriesMatched", from: "c", to: "a", term: 1, matchIndex: 3 }]);
   });
 
-  it("nothing touches the log while a snapshot is installed, and nobody campaigns meanwhile", () => {
+  it("nothing touches the log while a snapshot is installed, and the node does not campaign meanwhile", () => {
     const cluster = ledByA();
     const c = cluster.node("c");
     const configuration = configurationOf(["a", "b", "c"]);
@@ -91,7 +91,7 @@ describe("§7 Log compaction", () => {
     expect(c.state.log).to.include({ startIndex: 9, lastIndex: 9, commitIndex: 9, appliedIndex: 9 });
   });
 
-  it("a term or a vote that changes while a snapshot is installed is written after it, and ends where it does", () => {
+  it("a term or vote that changes during an installation is written after it, with the log ending at the snapshot", () => {
     const cluster = ledByA();
     const c = cluster.node("c");
     const configuration = configurationOf(["a", "b", "c"]);
@@ -102,7 +102,7 @@ describe("§7 Log compaction", () => {
     };
     c.step({ kind: "receive", message: { kind: "installSnapshotRequest", from: "a", to: "c", term: 1, snapshot } });
     hear(2);
-    // The write of the turn in which the reset is asked for goes before it.
+    // The write of the step that requests the reset goes before the reset.
     expect(c.collect().append).to.deep.include({ term: 1, lastIndex: 1, entries: [] });
     hear(3);
     expect(c.collect().append).to.deep.include({ term: 1, lastIndex: 9, entries: [] });
@@ -118,7 +118,7 @@ describe("§7 Log compaction", () => {
     expect(c.disk.hardState).to.deep.equal({ currentTerm: 4, votedFor: null });
   });
 
-  it("no entries go to a follower that installs, and they do once it is done or has lost the snapshot", () => {
+  it("no entries go to a follower during its installation; they resume once it is done or has lost the snapshot", () => {
     for (const crashes of [false, true]) {
       const cluster = withSnapshot();
       cluster.propose("a", "y");
@@ -165,7 +165,7 @@ describe("§7 Log compaction", () => {
     expect(b.commands).to.deep.equal(["u", "v", "w", "x"]);
   });
 
-  it("once it has arrived, nothing more is sent before the follower says something", () => {
+  it("once the snapshot has arrived, nothing more is sent until the follower responds", () => {
     const cluster = withSnapshot();
     let hasArrived = false;
     let sent = 0;

@@ -25,7 +25,7 @@ export function bootWith(node: CoreNode, terms: readonly number[], currentTerm: 
   node.restart();
 }
 
-/** Three nodes of which `a` leads in term 1, settled. */
+/** A settled cluster, by default of three nodes, that `a` leads in term 1. */
 export function ledByA(ids: readonly string[] = ["a", "b", "c"], changes: Partial<RaftOptions> = {}): CoreCluster {
   const cluster = new CoreCluster(ids, changes);
   cluster.elect("a");

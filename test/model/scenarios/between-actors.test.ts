@@ -1,7 +1,6 @@
 /**
  * @module
- * What the actors of one node would get wrong between them if they met in another order. What is handed on twice:
- * `forwards.test.ts`; watches: `watch.test.ts`.
+ * Races between the actors of one node. Duplicate forwards are in `forwards.test.ts`, watches in `watch.test.ts`.
  */
 
 import { expect } from "chai";
@@ -36,7 +35,7 @@ const heartbeat = {
 } as const;
 
 describe("ticks that fire before the sockets are read, after a pause", () => {
-  it("count as one, and after what the leader has said meanwhile", async () => {
+  it("count as one, and are handled after the leader's waiting messages", async () => {
     const raft = await SteppedRaft.start(snapshotAt(5));
     await raft.hear(heartbeat);
     const ticks = Array.from({ length: 50 }, () => ({ kind: "tick" }) as const);
@@ -49,8 +48,8 @@ describe("ticks that fire before the sockets are read, after a pause", () => {
   });
 });
 
-describe("an entry that others have committed and the own disk has not written", () => {
-  it("is not handed to the state machine before it is: the state never outruns its own log", () => {
+describe("an entry that others have committed and the local disk has not written", () => {
+  it("is not applied until it is written: the state never outruns its own log", () => {
     const cluster = new CoreCluster(["a", "b", "c"]);
     const a = cluster.elect("a");
     cluster.propose("a", "x");
@@ -73,21 +72,21 @@ describe("an entry that others have committed and the own disk has not written",
   });
 });
 
-/** What the snapshot makes of the store's state. */
+/** The state generation that the store builds from the snapshot. */
 function madeOf(of: Stepped, index: number, term: number): Generation {
   const meta = { ...of.state.meta, appliedIndex: index, appliedTerm: term, revision: 6 };
   return { generation: 2, path: "/state/2", reader: of.storage, meta, configuration };
 }
 
 describe("results that an installed snapshot overtakes", () => {
-  it("are told as unknown, or asked for again under their key: no request waits for ever, none is called lost", async () => {
+  it("are reported as unknown, or retried under their idempotency key: no request waits for ever or is reported lost", async () => {
     const ingress = new Stepper();
     ingress.lead(5);
     const asked = ingress.turn(ingress.put(), ingress.put(1000, 1, "key"));
     expect(proposals(asked).map(sequencesOf)).to.deep.equal([[1, 2]]);
     ingress.turn(accepted(1, 5));
 
-    // Both commands wait in the store behind a write when the snapshot comes that holds what they did.
+    // Both commands wait in the store behind a write when a snapshot that includes them arrives.
     const stepped = new Stepped();
     stepped.raft(applyMessage([put(1, "a", "1", { origin: 9 })]));
     const theirs = [
@@ -109,7 +108,7 @@ describe("results that an installed snapshot overtakes", () => {
 });
 
 describe("a state that is swapped under its readers", () => {
-  it("is not shown as applied before they read the new one: no read that waits for it is answered from the old", async () => {
+  it("is not published as applied until they read the new one: no waiting read is served from the old one", async () => {
     const ingress = new Stepper();
     ingress.lead(5);
     const [ask] = ingress.turn(ingress.ask(linearizable)).toRaft;
@@ -140,9 +139,9 @@ describe("a state that is swapped under its readers", () => {
   });
 });
 
-describe("a value and a revision of two moments", () => {
-  it("are never one answer: whatever is written, shown and dropped while a row is read, the key was so then", async () => {
-    // Of key a: 1 at the revisions 1 and 2, 2 at 3 and 4, nothing from 5 on, 3 at 7 and after.
+describe("a value and a revision from different times", () => {
+  it("never form one response, whatever is written, published or trimmed while a row is read", async () => {
+    // Key a is 1 at revisions 1 and 2, 2 at revisions 3 and 4, absent from 5 on, and 3 from 7 on.
     const log = [
       putting("a", "1"),
       putting("b", "1"),

@@ -1,7 +1,7 @@
 /**
  * @module
- * Elections that others' systems got wrong: terms and votes forgotten, pre-votes that deadlock or starve, links that
- * are cut one by one.
+ * Election bugs that other systems had: forgotten terms and votes, pre-votes that deadlock or starve, and partial
+ * partitions.
  */
 
 import { expect } from "chai";
@@ -39,7 +39,7 @@ function votesOf(node: CoreNode): string[] {
 }
 
 describe("a vote that is not durable before the reply", () => {
-  it("is not given: whoever crashes before the write has promised nothing, and may vote for another", () => {
+  it("is not granted: a node that crashes before the write has promised nothing, and may vote for another", () => {
     const b = new CoreCluster(["a", "b", "c"]).node("b");
     b.step({ kind: "receive", message: voteRequest("a", 2) });
     expect(votesOf(b), "the write is under way").to.deep.equal([]);
@@ -51,7 +51,7 @@ describe("a vote that is not durable before the reply", () => {
     expect(votesOf(b)).to.deep.equal(["c true"]);
   });
 
-  it("is kept by whoever crashes after it: there are never two leaders of a term", () => {
+  it("is kept by a node that crashes after the write: a term never has two leaders", () => {
     const b = new CoreCluster(["a", "b", "c"]).node("b");
     b.step({ kind: "receive", message: voteRequest("a", 2) });
     b.collect();
@@ -68,7 +68,7 @@ describe("pre-votes", () => {
   it("do not deadlock with a pre-candidate of a higher term whose log is shorter", () => {
     const cluster = ledBy("a");
     const c = cluster.node("c");
-    // c was a candidate alone for some terms, as a version without pre-votes would leave it.
+    // c campaigned alone for several terms, as it would in a version without pre-votes.
     cluster.isolate("c");
     cluster.propose("a", "x");
     cluster.settle();
@@ -82,7 +82,7 @@ describe("pre-votes", () => {
     expect(c.commands).to.deep.equal(["x"]);
   });
 
-  it("do not starve: one that asks for ever and cannot win does not keep the others from asking", () => {
+  it("do not starve: a node that keeps campaigning and cannot win does not keep the others from campaigning", () => {
     const cluster = ledBy("a");
     cluster.isolate("c");
     cluster.propose("a", "x");
@@ -90,7 +90,7 @@ describe("pre-votes", () => {
     cluster.node("a").crash();
     cluster.heal();
     const { b, c } = { b: cluster.node("b"), c: cluster.node("c") };
-    // c, whose log is shorter, asks before each of b's timeouts.
+    // c, whose log is shorter, campaigns before each of b's timeouts.
     for (let tick = 0; tick < 60 && b.state.role !== "leader"; tick += 1) {
       if (tick % 3 === 0) c.step({ kind: "campaign" });
       cluster.tick(1, ["b"]);
@@ -115,7 +115,7 @@ describe("pre-votes", () => {
 });
 
 describe("a leader that is cut off", () => {
-  it("steps down, and takes no entries that would make its log grow", () => {
+  it("steps down, and accepts no entries that would make its log grow", () => {
     const cluster = ledBy("a");
     const a = cluster.node("a");
     cluster.isolate("a");
@@ -135,7 +135,7 @@ describe("a leader that is cut off", () => {
 });
 
 describe("a transfer of leadership", () => {
-  it("to a target that is dead ends after an election timeout, and the leader takes proposals again", () => {
+  it("to a dead target ends after an election timeout, and the leader accepts proposals again", () => {
     const cluster = ledBy("a");
     cluster.node("c").crash();
     cluster.node("a").step({ kind: "transferLeadership", transferee: "c" });
@@ -147,7 +147,7 @@ describe("a transfer of leadership", () => {
     expect(cluster.node("b").commands).to.deep.equal(["taken"]);
   });
 
-  it("to a target that lags is given up in time, and what the target hears late does not depose anybody twice", () => {
+  it("to a lagging target is abandoned in time, and a late message to the target deposes no leader twice", () => {
     const cluster = ledBy("a");
     const late: Message[] = [];
     cluster.loses = (message) => {
@@ -169,7 +169,7 @@ describe("a transfer of leadership", () => {
 });
 
 describe("a reply from before a restart, applied after it", () => {
-  it("elects nobody: a vote of an earlier campaign is of its term", () => {
+  it("elects no leader: a vote from an earlier campaign belongs to that term", () => {
     const cluster = new CoreCluster(["a", "b", "c"], { preVote: false });
     const a = cluster.node("a");
     a.step({ kind: "campaign" });
@@ -194,7 +194,7 @@ describe("a reply from before a restart, applied after it", () => {
     expect(a.state.role).to.equal("candidate");
   });
 
-  it("acknowledges nothing: a match of an earlier leadership is of its term", () => {
+  it("acknowledges nothing: a match from an earlier leadership belongs to that term", () => {
     const cluster = ledBy("a");
     const a = cluster.node("a");
     const answers: Message[] = [];
@@ -208,7 +208,7 @@ describe("a reply from before a restart, applied after it", () => {
     a.restart();
     cluster.heal();
     for (const id of ["b", "c"]) cluster.node(id).step({ kind: "peerDisconnected", peer: "a" });
-    // The log that a has found is looked through first.
+    // a first finishes the startup scan of its log.
     cluster.settle();
     cluster.elect("a");
     const match = a.state.progress.map(({ matchIndex }) => matchIndex);
@@ -222,7 +222,7 @@ describe("a log that is longer and ends in an older term", () => {
     const cluster = new CoreCluster(["a", "b", "c"]);
     const entriesOf = (terms: readonly number[]): Entry[] =>
       terms.map((term, at) => ({ kind: "noop", term, index: at + 1, time: 0 }));
-    // a's last term began after b had gathered what nobody took; c has what a has.
+    // a's last term started after b had appended entries that no other node accepted. c has the same log as a.
     for (const [id, terms] of [
       ["a", [1, 3]],
       ["b", [1, 2, 2, 2, 2]],
@@ -245,11 +245,11 @@ describe("a log that is longer and ends in an older term", () => {
 });
 
 describe("a learner that was promoted and does not know it yet", () => {
-  it("gives its vote when it is asked: without it the voters that are left could elect nobody", () => {
+  it("grants a vote request: without it, the remaining voters could elect no leader", () => {
     const cluster = new CoreCluster(["a", "b", "c"], {}, configurationOf(["a", "b"], ["c"]));
     cluster.elect("a");
     cluster.tick(2);
-    // c gets the entry and never hears that it is committed.
+    // c gets the entry but never learns that it is committed.
     cluster.loses = (message) => message.to === "c" && message.kind === "heartbeatRequest";
     const step = { kind: "addVoter", nodeId: "c", member: memberOf("c") } as const;
     cluster.change("a", { steps: [step], transition: "auto" });
@@ -266,7 +266,7 @@ describe("a learner that was promoted and does not know it yet", () => {
     const c = cluster.node("c");
     expect(c.state.configuration.learners).to.deep.equal(["c"]);
     cluster.node("a").crash();
-    // As if its state machine stood still, so that it goes on without knowing.
+    // Stall its state machine, so that it never learns of the promotion.
     c.apply = () => false;
     cluster.heal();
     cluster.tick(60);

@@ -1,7 +1,7 @@
 /**
  * @module
- * Proposals that are handed on to a leader, and come there twice: by a link that repeats its frames, or by one that
- * says again after a reconnection what may have arrived.
+ * Forwarded proposals that reach the leader twice, because a link duplicates frames or resends them after a
+ * reconnection.
  */
 
 import { expect } from "chai";
@@ -11,7 +11,7 @@ import { answered, put, threeVoters } from "../../support/actors/three-voters.ts
 import { CoreCluster } from "../../support/core-cluster.ts";
 import { memberOf } from "../../support/core-node.ts";
 
-/** Led by a in term 1; b has handed a proposal on, under the id 7, which is on its way. */
+/** a leads in term 1. b has forwarded a proposal with the id 7, which is in flight. */
 function handedOn(text = "x", options = {}): { readonly cluster: CoreCluster; readonly forward: ForwardedProposal } {
   const cluster = new CoreCluster(["a", "b", "c"], options);
   cluster.elect("a");
@@ -32,7 +32,7 @@ function lead(cluster: CoreCluster, id: string): void {
 }
 
 describe("a forward that arrives twice", () => {
-  it("is appended once, and the second is not refused either: the first is under way", () => {
+  it("is appended once, and the duplicate is not rejected either, since the first is in progress", () => {
     const { cluster, forward } = handedOn();
     cluster.deliver(forward);
     cluster.deliver(forward);
@@ -43,7 +43,7 @@ describe("a forward that arrives twice", () => {
     expect(cluster.node("b").proposals).to.deep.equal({ accepted: [{ proposalId: 7, term: 1 }], refused: [] });
   });
 
-  it("is not appended the second time when it was refused the first: who proposed it does so again", () => {
+  it("is not appended the second time if it was rejected the first time: the proposer retries it", () => {
     const { cluster, forward } = handedOn("y", { uncommittedBytesMax: 100 });
     const a = cluster.node("a");
     cluster.propose("a", "x".repeat(80));
@@ -56,7 +56,7 @@ describe("a forward that arrives twice", () => {
     expect(a.commands).to.deep.equal(["x".repeat(80)]);
   });
 
-  it("is not refused as a change that waits for itself", () => {
+  it("is not rejected as a change that conflicts with itself", () => {
     const { cluster } = handedOn();
     const steps = [{ kind: "addLearner", nodeId: "d", member: memberOf("d", "learner") }] as const;
     cluster.change("b", { steps, transition: "auto" }, 8);
@@ -68,7 +68,7 @@ describe("a forward that arrives twice", () => {
     expect(cluster.node("b").state.configuration.learners).to.deep.equal(["d"]);
   });
 
-  it("in a later term, at who took it in its own, is no reason to propose it again", () => {
+  it("in a later term, at the node that accepted it as leader, is no reason to propose it again", () => {
     const { cluster, forward } = handedOn();
     cluster.deliver(forward);
     cluster.settle();
@@ -81,7 +81,7 @@ describe("a forward that arrives twice", () => {
     expect(cluster.node("b").commands).to.deep.equal(["x"]);
   });
 
-  it("at the next process of who took it, is not refused either: it does not know", () => {
+  it("after a restart of the node that accepted it, is not rejected either: that node cannot know", () => {
     const { cluster, forward } = handedOn();
     cluster.deliver(forward);
     cluster.settle();
@@ -97,7 +97,7 @@ describe("a forward that arrives twice", () => {
 });
 
 describe("a forward that arrives once", () => {
-  it("is refused by who led its term and does not any more, so that it is proposed again soon", () => {
+  it("is rejected by the former leader of its term, so that it is soon proposed again", () => {
     const { cluster, forward } = handedOn();
     lead(cluster, "c");
     cluster.deliver(forward);
@@ -105,7 +105,7 @@ describe("a forward that arrives once", () => {
     expect(cluster.node("b").proposals.refused).to.deep.equal([{ proposalId: 7, reason: "noLeader" }]);
   });
 
-  it("is taken though its sender was restarted and counts from somewhere else", () => {
+  it("is accepted although its sender has restarted and uses other ids", () => {
     const { cluster, forward } = handedOn();
     cluster.deliver(forward);
     cluster.settle();

@@ -1,6 +1,6 @@
 /**
  * @module
- * Leaders whose lease is over and who do not know it: they answer no read from it.
+ * Leaders whose lease has expired without their noticing must serve no read from it.
  */
 
 import { expect } from "chai";
@@ -41,11 +41,11 @@ async function writtenByAnother({ cluster, leader, other }: Led): Promise<void> 
 }
 
 describe("a paused leader", () => {
-  it("does not answer from a lapsed lease: no tick has told it of the time, its clock does", async () => {
+  it("does not serve from an expired lease: its clock shows the time, although no tick has fired", async () => {
     const all = await led();
     const { cluster, leader } = all;
     cluster.setPaused(leader.id, true);
-    // What is sent to it meanwhile is lost: it wakes up knowing nothing.
+    // Messages to it are lost meanwhile, so it resumes unaware of the new leader.
     cluster.setDown(leader.id, true);
     const before = new Set(cluster.nodes.values());
     before.delete(leader);
@@ -66,7 +66,7 @@ describe("a paused leader", () => {
 });
 
 describe("a leader that is cut off", () => {
-  it("answers no lease read from the moment on when the others elect", async () => {
+  it("serves no lease read from the time when the others can elect a leader", async () => {
     const all = await led();
     const { cluster, leader } = all;
     cluster.setDown(leader.id, true);

@@ -1,6 +1,6 @@
 /**
  * @module
- * Changes of members that would end in two leaders, or in none. Members that leave: `removal.test.ts`.
+ * Membership changes that could lead to two leaders, or to none. Removals are in `removal.test.ts`.
  */
 
 import { expect } from "chai";
@@ -14,7 +14,7 @@ function removal(nodeId: string): ConfigurationChange {
 }
 
 describe("a leader that is demoted by a joint change", () => {
-  it("leaves the joint configuration before it goes, and the others go on", () => {
+  it("leaves the joint configuration before it steps down, and the others continue", () => {
     const cluster = new CoreCluster(["a", "b", "c"]);
     cluster.elect("a");
     const member = memberOf("a", "learner");
@@ -41,8 +41,8 @@ describe("a leader that is demoted by a joint change", () => {
   });
 });
 
-describe("changes of two leaders, of which the first is in nobody else's log", () => {
-  it("do not meet: the second is refused until an entry of its own term is committed, and overwrites the first", () => {
+describe("changes by two leaders, of which the first is in no other log", () => {
+  it("never both apply: the second is rejected until an entry of its own term is committed, and overwrites the first", () => {
     const cluster = new CoreCluster(["a", "b", "c", "d"]);
     const a = cluster.elect("a");
     cluster.isolate("a");
@@ -52,7 +52,7 @@ describe("changes of two leaders, of which the first is in nobody else's log", (
 
     for (let tick = 0; tick < 100 && !cluster.leaders.some(({ id }) => id !== "a"); tick += 1) {
       cluster.tick(1, ["b", "c", "d"]);
-      // The noop of whoever is elected reaches nobody yet.
+      // The new leader's no-op reaches no other node yet.
       cluster.loses = ({ kind, from, to }) => from === "a" || to === "a" || kind === "appendEntriesRequest";
     }
     const second = cluster.leaders.find(({ id }) => id !== "a");
@@ -76,7 +76,7 @@ describe("changes of two leaders, of which the first is in nobody else's log", (
 });
 
 describe("a node that gets a snapshot instead of the entries that changed the members", () => {
-  it("counts with the members of the snapshot, also after a restart that rebuilds its state", () => {
+  it("uses the snapshot's configuration, also after a restart that rebuilds its state", () => {
     const cluster = new CoreCluster(["a", "b", "c", "d"], compactsAll);
     const a = cluster.elect("a");
     const d = cluster.node("d");
@@ -99,7 +99,7 @@ describe("a node that gets a snapshot instead of the entries that changed the me
 });
 
 describe("a joint configuration whose halves together have a majority", () => {
-  it("decides nothing by it: neither a commit nor an election, before each half agrees", () => {
+  it("neither commits nor elects by that majority until each half agrees", () => {
     const cluster = new CoreCluster(["a", "b", "c"]);
     cluster.elect("a");
     for (const id of ["d", "e"]) cluster.add(id, configurationOf(["a", "b", "c"]));
@@ -111,7 +111,7 @@ describe("a joint configuration whose halves together have a majority", () => {
     ];
     cluster.change("a", { steps, transition: "jointExplicit" });
     cluster.tick(3);
-    // a, d and e are three of five, and the whole new half; of the old half only a.
+    // a, d and e are three of five, and all of the new half; in the old half there is only a.
     cluster.isolate("b", "c");
     cluster.propose("a", "x");
     cluster.settle();
@@ -125,8 +125,8 @@ describe("a joint configuration whose halves together have a majority", () => {
   });
 });
 
-describe("a change of members that is refused", () => {
-  it("is reported to who asked, at whatever node, and never as a success", () => {
+describe("a rejected membership change", () => {
+  it("is reported to the requester, at any node, and never as a success", () => {
     const cluster = new CoreCluster(["a", "b", "c"]);
     cluster.elect("a");
     for (const [proposalId, id] of [
@@ -137,7 +137,7 @@ describe("a change of members that is refused", () => {
       cluster.settle();
       expect(cluster.node(id).proposals.refused).to.deep.equal([{ proposalId, reason: "invalidConfiguration" }]);
     }
-    // Two at once, from two nodes: the one that comes second is refused, and waits for nothing.
+    // Two changes at once, from two nodes: the second is rejected without waiting.
     cluster.change("a", removal("c"), 3);
     cluster.change("b", removal("a"), 4);
     cluster.settle();

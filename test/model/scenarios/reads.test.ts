@@ -1,6 +1,6 @@
 /**
  * @module
- * Reads that would lie, or never be answered. Leases: `lease-reads.test.ts`.
+ * Reads that could be stale or never complete. Lease reads are in `lease-reads.test.ts`.
  */
 
 import { expect } from "chai";
@@ -16,7 +16,7 @@ function ledByA(): CoreCluster {
 }
 
 describe("a read index before an entry of the leader's own term is committed", () => {
-  it("is not given: what the last leader has acknowledged may lie above what this one knows to be committed", () => {
+  it("is not granted: the previous leader may have acknowledged entries above this leader's commit index", () => {
     const cluster = ledByA();
     const [a, b] = [cluster.node("a"), cluster.node("b")];
     const index = a.state.log.lastIndex + 1;
@@ -41,8 +41,8 @@ describe("a read index before an entry of the leader's own term is committed", (
   });
 });
 
-describe("a confirmation that began before the ask", () => {
-  it("confirms only what was asked before it", () => {
+describe("a confirmation round that started before the request", () => {
+  it("confirms only the reads that were requested before it", () => {
     const cluster = ledByA();
     const a = cluster.node("a");
     a.step({ kind: "readIndex", readId: 1 });
@@ -63,7 +63,7 @@ describe("a confirmation that began before the ask", () => {
 });
 
 describe("a read during an election", () => {
-  it("is not dropped in silence: it is granted by the next leader, or given back", () => {
+  it("is not silently dropped: the next leader grants it, or it is rejected", () => {
     const cluster = ledByA();
     const [a, b] = [cluster.node("a"), cluster.node("b")];
     b.step({ kind: "readIndex", readId: 1 });
@@ -76,8 +76,8 @@ describe("a read during an election", () => {
   });
 });
 
-describe("an answer under an id that an earlier process of the node has used", () => {
-  it("is not there: the next process counts elsewhere, and what was asked before its start answers nothing after it", () => {
+describe("a response with an id that an earlier process of the node has used", () => {
+  it("matches no request: the next process uses other ids", () => {
     const cluster = ledByA();
     const c = cluster.node("c");
     const answers: Message[] = [];
@@ -108,7 +108,7 @@ describe("an answer under an id that an earlier process of the node has used", (
 });
 
 describe("a follower whose state has not reached what was acknowledged elsewhere", () => {
-  it("answers only when it has: until then the read waits, however long", async () => {
+  it("serves the read only once it has, however long that takes", async () => {
     const { cluster, nodes } = await threeVoters();
     const [leader, , behind] = nodes;
     if (leader === undefined || behind === undefined) throw new RangeError("three nodes");

@@ -1,6 +1,6 @@
 /**
  * @module
- * Members that leave: nobody is left behind without a leader, and who was removed learns of it.
+ * Removing members: the remaining ones keep a leader, and a removed node learns of its removal.
  */
 
 import { expect } from "chai";
@@ -21,7 +21,7 @@ function addition(nodeId: string): ConfigurationChange {
   return { steps: [{ kind: "addVoter", nodeId, member: memberOf(nodeId) }], transition: "auto" };
 }
 
-/** Does the message tell that `index` is committed? */
+/** Whether the message reports `index` as committed. */
 function tellsOfCommit(message: Message, index: number): boolean {
   return "leaderCommit" in message && message.leaderCommit >= index;
 }
@@ -40,8 +40,8 @@ function removedUnknownToTheOther(): CoreCluster {
   return cluster;
 }
 
-describe("a removed leader that falls before the others know of it", () => {
-  it("holds a log that the others cannot outvote, and comes back to take its leave", () => {
+describe("a removed leader that crashes before the others know of its removal", () => {
+  it("holds a log that the others cannot outvote, and returns to hand over", () => {
     const cluster = removedUnknownToTheOther();
     const a = cluster.node("a");
     expect(a.state.log.lastIndex).to.be.greaterThan(cluster.node("b").state.log.lastIndex);
@@ -60,7 +60,7 @@ describe("a removed leader that falls before the others know of it", () => {
     expect(cluster.node("b").commands).to.deep.equal(["goes on"]);
   });
 
-  it("also when commands of before it applied the change are all that it is ahead by", () => {
+  it("also returns if it is ahead only by commands from before it applied the change", () => {
     const cluster = new CoreCluster(["a", "b"]);
     const a = cluster.elect("a");
     const index = a.state.log.lastIndex + 1;
@@ -71,7 +71,7 @@ describe("a removed leader that falls before the others know of it", () => {
     cluster.network = [];
     for (const message of arriving) cluster.deliver(message);
     cluster.propose("a", "only here");
-    // The change is applied, and the process ends before the farewell is on its disk.
+    // The change is applied, and the process exits before the leave no-op is on its disk.
     while (a.state.log.appliedIndex < index) {
       for (const node of cluster.nodes) {
         cluster.turn(node);
@@ -87,16 +87,16 @@ describe("a removed leader that falls before the others know of it", () => {
     a.restart();
     cluster.tick(60);
     expect(cluster.leaders.map(({ id }) => id)).to.deep.equal(["b"]);
-    // b hears from a that the change is committed, and leads by its own vote: the command was nobody's but a's.
+    // b learns from a that the change is committed, and leads by its own vote. Only a ever had the command.
     expect(cluster.node("b").commands).to.deep.equal([]);
     expect(cluster.node("b").state.configuration.voters).to.deep.equal(["b"]);
   });
 
-  it("who has its farewell on disk knows the change, though the state was lost and the leader is gone for good", () => {
+  it("a node with the leave no-op on disk knows the change, even if its state was lost and the leader never returns", () => {
     const cluster = new CoreCluster(["a", "b"]);
     cluster.elect("a");
     cluster.change("a", removal("a"));
-    // What a says when it hands over is lost, and it never says anything again.
+    // a's handover message is lost, and a never sends again.
     cluster.loses = ({ kind }) => kind === "timeoutNowRequest";
     cluster.settle();
     const [a, b] = [cluster.node("a"), cluster.node("b")];
@@ -111,7 +111,7 @@ describe("a removed leader that falls before the others know of it", () => {
     expect(b.state.configuration.voters).to.deep.equal(["b"]);
   });
 
-  it("a leader that was removed and reaches nobody steps down, and leads again only to take its leave", () => {
+  it("a removed leader that reaches no other node steps down, and leads again only to hand over", () => {
     const cluster = removedUnknownToTheOther();
     const a = cluster.node("a");
     cluster.isolate("a");
@@ -135,7 +135,7 @@ describe("a removed node", () => {
     return cluster;
   }
 
-  it("that never heard of its removal is told when it campaigns, says so, and campaigns no more", () => {
+  it("that missed its removal is notified when it campaigns, reports that, and stops campaigning", () => {
     const cluster = removedUnheard();
     const c = cluster.node("c");
     const { currentTerm } = cluster.node("a").state;
@@ -154,18 +154,18 @@ describe("a removed node", () => {
     expect(cluster.node("a").state.currentTerm).to.equal(currentTerm);
   });
 
-  it("that was removed while it could hear knows by what it applied", () => {
+  it("that was connected during its removal learns of it by applying the change", () => {
     const cluster = new CoreCluster(["a", "b", "c"]);
     cluster.elect("a");
     cluster.change("a", removal("c"));
     cluster.settle();
-    // The last that it was sent did not say that the change is committed.
+    // The last message that it received did not report the change as committed.
     cluster.tick(40);
     expect(statusOf(cluster.node("c").state).removed).to.equal(true);
     expect(statusOf(cluster.node("b").state).removed).to.equal(false);
   });
 
-  it("that is a learner, and never campaigns, is told when it asks for a read", () => {
+  it("that is a learner, and never campaigns, is notified when it requests a read", () => {
     const cluster = new CoreCluster(["a", "b"], {}, configurationOf(["a", "b"], ["l"]));
     const l = cluster.add("l", configurationOf(["a", "b"], ["l"]));
     cluster.elect("a");
@@ -191,7 +191,7 @@ describe("a removed node", () => {
     expect(cluster.leaders).to.have.length(1);
   });
 
-  it("that is added again heeds no late notice of before that, once it has applied more, though no leader is left", () => {
+  it("that is added again ignores a late removal notice once it has applied more, even without a leader", () => {
     const cluster = removedUnheard();
     const [a, b, c] = [cluster.node("a"), cluster.node("b"), cluster.node("c")];
     const late: Message[] = [];
@@ -202,7 +202,7 @@ describe("a removed node", () => {
     cluster.change("a", addition("c"), 2);
     cluster.settle();
     expect(b.state.configuration.voters).to.deep.equal(["a", "b", "c"]);
-    // b cannot lead, for c alone has all that is committed.
+    // b cannot lead, because only c has all committed entries.
     cluster.loses = ({ kind, to }) => kind === "appendEntriesRequest" && to === "b";
     cluster.propose("a", "by a and c");
     cluster.settle();
@@ -218,7 +218,7 @@ describe("a removed node", () => {
     expect(c.commands).to.deep.equal(["by a and c"]);
   });
 
-  it("is not made of one that others have yet to hear of", () => {
+  it("does not believe a removal notice from a node that has not yet learnt that it joined", () => {
     const cluster = new CoreCluster(["a", "b", "c"]);
     cluster.elect("a");
     cluster.isolate("c");
@@ -226,7 +226,7 @@ describe("a removed node", () => {
     cluster.change("a", addition("d"));
     cluster.tick(5);
     expect(d.state.configuration.voters).to.include("d");
-    // Only c is left, whose members are those of before d came.
+    // Only c is reachable, and its configuration is from before d joined.
     cluster.loses = ({ from, to }) => !["c", "d"].includes(from) || !["c", "d"].includes(to);
     let notices = 0;
     const loses = cluster.loses;
@@ -244,7 +244,7 @@ describe("two joins of one id at two nodes", () => {
   const abc = configurationOf(["a", "b", "c"]);
   const learn: ConfigurationStep = { kind: "addLearner", nodeId: "c", member: memberOf("c") };
 
-  it("do not take the vote of who has been promoted meanwhile", () => {
+  it("do not demote a node that has been promoted meanwhile", () => {
     expect(refusalOf(abc, { steps: [learn], transition: "auto" })).to.equal("invalidConfiguration");
     const cluster = new CoreCluster(["a", "b", "c"]);
     cluster.elect("a");
@@ -254,7 +254,7 @@ describe("two joins of one id at two nodes", () => {
     expect(cluster.node("a").state.configuration.voters).to.deep.equal(["a", "b", "c"]);
   });
 
-  it("who means to take a vote away says so, and the voter becomes a learner that stays one", () => {
+  it("a demotion must be explicit, and makes the voter a permanent learner", () => {
     const cluster = new CoreCluster(["a", "b", "c"]);
     cluster.elect("a");
     const steps: ConfigurationStep[] = [
@@ -269,7 +269,7 @@ describe("two joins of one id at two nodes", () => {
     expect(configuration.votersOutgoing).to.deep.equal([]);
   });
 
-  it("follows a leader no more when another process of its id says that this node is no member", () => {
+  it("stops following a leader when another process with the leader's id reports that this node is not a member", () => {
     const cluster = new CoreCluster(["a", "b", "c"]);
     cluster.elect("a");
     cluster.settle();

@@ -1,7 +1,7 @@
 /**
  * @module
- * Logs that others' systems lost or crept through: late appends, answers out of order, tails that differ, counters
- * that leak.
+ * Replication bugs that lost or slowed other systems' logs: late appends, reordered responses, divergent tails and
+ * leaking counters.
  */
 
 import { expect } from "chai";
@@ -45,7 +45,7 @@ describe("a late, shorter append that matches", () => {
     expect(b.state.log.commitIndex).to.equal(1);
   });
 
-  it("nor is anything written again, however much of it comes again", () => {
+  it("rewrites nothing, however much of it is repeated", () => {
     const b = new CoreCluster(["a", "b", "c"]).node("b");
     const entries = [entry(1, 1), entry(1, 2), entry(1, 3)];
     b.step({ kind: "receive", message: append(1, entries) });
@@ -61,8 +61,8 @@ describe("a late, shorter append that matches", () => {
   });
 });
 
-describe("answers and requests out of order", () => {
-  it("take neither a match nor a commit index back", () => {
+describe("reordered responses and requests", () => {
+  it("lower neither a match index nor a commit index", () => {
     const cluster = new CoreCluster(["a", "b", "c"]);
     const a = cluster.elect("a");
     const answers: Message[] = [];
@@ -87,7 +87,7 @@ describe("answers and requests out of order", () => {
     expect(a.commands).to.deep.equal(["x", "y", "z"]);
   });
 
-  it("an old heartbeat does not take a follower's commit index back", () => {
+  it("an old heartbeat does not lower a follower's commit index", () => {
     const cluster = new CoreCluster(["a", "b", "c"]);
     cluster.elect("a");
     cluster.propose("a", "x");
@@ -100,7 +100,7 @@ describe("answers and requests out of order", () => {
 });
 
 describe("a divergent tail of ten thousand entries", () => {
-  /** Both start alike; then each has entries of its own, in terms that take turns when `terms` is more than one. */
+  /** Both logs share a prefix, then diverge. Their terms alternate if `terms` is more than one. */
   function tails(terms: number): { cluster: CoreCluster; rejections: () => number } {
     const cluster = new CoreCluster(["a", "b", "c"], {
       preVote: false,
@@ -156,7 +156,7 @@ describe("uncommitted bytes", () => {
     for (let round = 0; round < 30; round += 1) {
       const id = ["a", "b", "c"][round % 3] ?? "a";
       if (round % 5 === 0) {
-        // Appended here alone: they are another leader's to overwrite, or this one's to commit later.
+        // Appended only here: another leader will overwrite them, or this one will commit them later.
         cluster.loses = ({ kind }) => kind === "appendEntriesRequest";
         const leader = cluster.leaders[0];
         if (leader !== undefined) cluster.propose(leader.id, large, 1000 + round);
@@ -195,7 +195,7 @@ describe("uncommitted bytes", () => {
 });
 
 describe("a heartbeat to a follower whose log is longer and differs", () => {
-  it("exposes no commit index beyond what is known to match there: what differs is never taken for committed", () => {
+  it("exposes no commit index beyond the known match: divergent entries are never treated as committed", () => {
     const cluster = new CoreCluster(["a", "b", "c"]);
     cluster.elect("b");
     cluster.isolate("b");
@@ -225,8 +225,8 @@ describe("a heartbeat to a follower whose log is longer and differs", () => {
   });
 });
 
-describe("a late word of the disk about an index that holds another term by now", () => {
-  it("acknowledges nothing to the new leader: what it has sent is not on this disk yet", () => {
+describe("a late disk acknowledgement for an index that now holds another term", () => {
+  it("acknowledges nothing to the new leader, whose entries are not on this disk yet", () => {
     const b = new CoreCluster(["a", "b", "c"]).node("b");
     b.step({ kind: "receive", message: append(1, [entry(1, 1), entry(1, 2)]) });
     b.collect();

@@ -14,7 +14,7 @@ const removal = (nodeId: string): IngressRequest => ({
 const done = { kind: "done" };
 const applied = { kind: "applied" };
 
-/** Three voters of which n1 leads and n3 was replaced. Its old process runs on, its new one is still to be started. */
+/** Three voters: n1 leads, and n3 was replaced. n3's old process keeps running, and its new one has not started. */
 async function replaced(): Promise<{ cluster: SteppedCluster; n1: SteppedNode }> {
   const { cluster, nodes } = await threeVoters();
   const [n1] = nodes;
@@ -38,11 +38,11 @@ describe("Two data directories under one id", () => {
     expect(n1.answers.get(requestId)).to.deep.include(applied);
   });
 
-  it("vote for nobody in each other's name", async () => {
+  it("never vote in each other's name", async () => {
     const { cluster } = await replaced();
     const next = await cluster.start("n3", false, "-new");
     await cluster.until("vote of the new n3", () => next.members.voters.includes("n3"));
-    // What n2 needs is the vote of the new one, which is away.
+    // n2 needs the vote of the new n3, which is down.
     for (const away of ["n1", "n3-new"]) cluster.setDown(away, true);
     await cluster.pass(60);
     expect(cluster.nodes.get("n2")?.role).not.to.equal("leader");

@@ -1,7 +1,7 @@
 /**
  * @module
- * A change of members that is committed, in the log of one who does not know it: who counts with members who are gone
- * must hear of it from those who count without them.
+ * A node holds a membership change without knowing that it is committed. It still counts members that are gone, and
+ * must learn of the commit from nodes that use the new configuration.
  */
 
 import { expect } from "chai";
@@ -12,7 +12,7 @@ import type { EntryId } from "../../../src/raft/types.ts";
 import { CoreCluster } from "../../support/core-cluster.ts";
 import { configurationOf, memberOf } from "../../support/core-node.ts";
 
-/** Of a and c, which take in b. b misses the last entry; a comes back without its state; c does not come back. */
+/** a and c add b. b misses the last entry, a restarts without its state, and c never returns. */
 function afterLosingC(): CoreCluster {
   const cluster = new CoreCluster(["a", "c"]);
   cluster.elect("c");
@@ -28,8 +28,8 @@ function afterLosingC(): CoreCluster {
   return cluster;
 }
 
-describe("a voter that comes back with a committed change it has not applied", () => {
-  it("hears of it from one with the shorter log, and is elected though an old member is gone", () => {
+describe("a voter that restarts with a committed change that it has not applied", () => {
+  it("learns of it from a node with a shorter log, and is elected although an old member is gone", () => {
     const cluster = afterLosingC();
     const [a, b] = [cluster.node("a"), cluster.node("b")];
     cluster.settle();
@@ -43,7 +43,7 @@ describe("a voter that comes back with a committed change it has not applied", (
     expect(b.commands).to.deep.equal(["x"]);
   });
 
-  it("hears of it from every message of a campaign, of whatever term, granted or not", () => {
+  it("learns of it from every campaign message, of any term, granted or not", () => {
     for (const message of campaignMessages) {
       const cluster = afterLosingC();
       const { state } = cluster.node("a");
@@ -56,7 +56,7 @@ describe("a voter that comes back with a committed change it has not applied", (
     }
   });
 
-  it("takes nothing for committed that its log does not hold", () => {
+  it("treats nothing as committed that its log does not hold", () => {
     const cluster = afterLosingC();
     const { state } = cluster.node("a");
     cluster.settle();

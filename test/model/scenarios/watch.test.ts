@@ -1,6 +1,6 @@
 /**
  * @module
- * Watches that are cut, and readers that stand still while others write.
+ * Watches that are disconnected, and watchers that stall while others write.
  */
 
 import { expect } from "chai";
@@ -61,15 +61,15 @@ function command(...keys: readonly string[]): void {
   feed.wake();
 }
 
-/** Where the event with that id stands, as a client says it when it comes back. */
+/** The position of the event with this id, as a reconnecting client sends it. */
 function placeOf(event: string): ChangePosition {
   const [revision = "", ordinal] = (event.split(" ")[0] ?? "").split(".");
   if (ordinal === undefined) return afterRevision(Number(revision));
   return { revision: Number(revision), ordinal: Number(ordinal) - 1 };
 }
 
-describe("a watch that is cut, in the middle of a command too", () => {
-  it("resumes behind the last event that arrived, wherever that was: nothing is missed, nothing comes twice", async () => {
+describe("a watch that is disconnected, even in the middle of a command", () => {
+  it("resumes after the last event that arrived, wherever that was, without gaps or duplicates", async () => {
     const written = [["a", "b", "c"], ["d"], ["e", "f"], Array.from({ length: 20 }, (_, at) => `k${at}`), ["z"]];
     for (const keys of written) command(...keys);
     const { sink: whole } = watchAfter(afterRevision(0));
@@ -85,8 +85,8 @@ describe("a watch that is cut, in the middle of a command too", () => {
   });
 });
 
-describe("a reader that stands still while others write", () => {
-  it("is held no more for than its bound, is told where to come back, and then gets every event once", async () => {
+describe("a watcher that stalls while others write", () => {
+  it("is buffered only up to its limit, is told where to resume, and then gets every event once", async () => {
     const { sink: quick } = watchAfter(afterRevision(0));
     const { sink: live } = watchAfter(afterRevision(0));
     live.stalled = true;
@@ -101,7 +101,7 @@ describe("a reader that stands still while others write", () => {
     const [, resume] = /^\d+ lagged (\d+)$/.exec(live.events.at(-1) ?? "") ?? [];
     expect(live.events.slice(0, -1)).to.deep.equal(quick.events.slice(0, 2 * Number(resume)));
 
-    // Come back, it stands still again: what it has missed is read for it only as it takes it.
+    // After reconnecting it stalls again: missed events are read only as fast as it consumes them.
     const { sink: late } = watchAfter(afterRevision(Number(resume)));
     late.stalled = true;
     await write();

@@ -1,6 +1,6 @@
 /**
  * @module
- * Many seeds, one after the other: what they have covered, how quick they were, and the first that failed.
+ * Runs many seeds in sequence, and reports their coverage, their speed and the first failure.
  */
 
 import { Coverage } from "./coverage.ts";
@@ -9,16 +9,16 @@ import { type RunResult, simulate } from "./simulation.ts";
 export interface CampaignOptions {
   readonly firstSeed: number;
   readonly seeds: number;
-  /** Milliseconds after which no further seed is begun. */
+  /** No further seed starts after this many milliseconds. */
   readonly wallMsMax: number;
-  /** One of so many seeds is run a second time, and must give the same trace. */
+  /** Every n-th seed runs a second time, and must produce the same trace. */
   readonly repeatEvery: number;
   readonly onProgress: (done: Progress) => void;
 }
 
 export interface Progress {
   readonly seeds: number;
-  /** Of all runs: a seed that is run twice counts twice. */
+  /** The sum over all runs: a seed that runs twice counts twice. */
   readonly simulatedSeconds: number;
   readonly wallSeconds: number;
 }
@@ -35,7 +35,7 @@ export interface Failure {
   readonly message: string;
 }
 
-/** So many seeds are enough to have seen everything that is to be seen. */
+/** Enough seeds to hit every coverage point. */
 export const coveringSeeds = 200;
 
 /** Stops at the first seed that fails. */

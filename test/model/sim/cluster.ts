@@ -1,6 +1,6 @@
 /**
  * @module
- * The simulated cluster: machines, the network between them, and the watch over all of it.
+ * The simulated cluster: its machines, the network between them, and the invariant checkers.
  */
 
 import type { Outcome } from "../../../src/actors/ingress/request.ts";
@@ -36,10 +36,10 @@ export class Cluster implements Surroundings {
   readonly #raftWatch: RaftWatch;
   readonly #readWatch: ReadWatch;
   readonly #transfers: SnapshotTransfers;
-  /** Called with every answer, and when a process ends. */
+  /** Called for every response. `onEnded` is called when a process exits. */
   onAnswer: OnAnswer = () => undefined;
   onEnded: (process: SimulatedProcess) => void = () => undefined;
-  /** Called when a node needs a new directory, perhaps more than once. */
+  /** Called, possibly more than once, when a node needs a resync. */
   onLost: (machine: Machine) => void = () => undefined;
 
   constructor(world: World) {
@@ -53,7 +53,7 @@ export class Cluster implements Surroundings {
     this.clientWatch = new ClientWatch(world, this.ledger);
   }
 
-  /** The machine of a member, which is the one whose data directory the configuration names. */
+  /** The machine of a member: the one with the incarnation that the configuration lists. */
   machineOf({ members }: Configuration, nodeId: string): Machine | undefined {
     const incarnation = members[nodeId]?.incarnation;
     return [...this.machines.values()].find(({ identity }) => {
@@ -61,7 +61,7 @@ export class Cluster implements Surroundings {
     });
   }
 
-  /** Does a member lack, since an older image was put back, what it once held? */
+  /** Whether any member still lacks data that it lost in a rollback. */
   get isAnySetBack(): boolean {
     const { configuration } = this.ledger;
     return [...this.machines.values()].some((machine) => {
@@ -69,7 +69,7 @@ export class Cluster implements Surroundings {
     });
   }
 
-  /** Does a log hold a change of members that is not known to be committed? */
+  /** Whether any log holds a membership change that is not known to be committed. */
   get isChanging(): boolean {
     const changedAt = this.ledger.configurations.at(-1)?.index ?? 0;
     return this.processes.some(({ raft: { core } }) => (core?.log.changes.at(-1)?.index ?? 0) > changedAt);
@@ -100,7 +100,7 @@ export class Cluster implements Surroundings {
     machine.process.start();
   }
 
-  /** The process is gone, with the machine's power or without. */
+  /** Stops the process: a kill if `withPower` is set, else a power cut. */
   end(machine: Machine, { withPower }: { readonly withPower: boolean }): void {
     const { process } = machine;
     if (process === null) return;
@@ -115,7 +115,7 @@ export class Cluster implements Surroundings {
     if (this.processes.length === 0) this.world.coverage.sometimes("all nodes were down");
   }
 
-  /** A node is upgraded, or goes back to the older release while it still can. */
+  /** Upgrades the node, or downgrades it while that is still possible. */
   #chooseRelease(machine: Machine): void {
     const isNew = machine.isRaised || this.world.random("upgrades").chance(0.6);
     if (!isNew && machine.levelMax === newestLevel)
@@ -123,7 +123,7 @@ export class Cluster implements Surroundings {
     machine.levelMax = isNew ? newestLevel : 1;
   }
 
-  /** What reads wrong is put right while nobody reads it. */
+  /** Repairs the disk. A damaged log is repaired only while no process reads it. */
   mend(machine: Machine): void {
     if (machine.log.isDamaged) this.end(machine, { withPower: true });
     machine.log.mend();
@@ -138,16 +138,16 @@ export class Cluster implements Surroundings {
   afterRaftTurn(process: SimulatedProcess, effects: RaftActorEffects): void {
     this.#raftWatch.after(process, effects);
     this.#readWatch.after(process, effects);
-    // Only copies that the others can notice are put back, so committed histories never conflict.
+    // Only rollbacks that the other nodes can detect are injected, so committed histories never conflict.
     const { core } = process.raft;
     const accuser = core?.inquiry?.contradictedBy ?? core?.rival?.nodeId ?? null;
-    this.world.check(accuser === null, "no sound node finds a contradiction", () => `${process.id} with ${accuser}`);
+    this.world.check(accuser === null, "No healthy node finds a conflicting history", () => `${process.id} with ${accuser}`);
     if (process.machine.isSetBack) this.#noteForgiven(process);
     const installs = effects.toLog.some(({ kind }) => kind === "reset");
     if (installs && this.world.hits("crashWhileInstalling")) this.#crashSoon(process);
   }
 
-  /** From here on, it is a node like any other. */
+  /** Once its rollback is resolved, the node is checked like any other. */
   #noteForgiven({ machine, raft: { core } }: SimulatedProcess): void {
     if (core !== null && isBeyondForgiving(core)) this.world.schedule.after(0, () => this.onLost(machine));
     if (core === null || core.inquiry !== null || core.floor !== null) return;
@@ -191,10 +191,10 @@ export class Cluster implements Surroundings {
     }
     if (cause instanceof Violation) return this.world.report(cause);
     const why = cause instanceof Error ? (cause.stack ?? cause.message) : String(cause);
-    this.world.report(new Violation("A node never fails by itself", `${process.id}: ${why}`));
+    this.world.report(new Violation("A node never fails without a fault", `${process.id}: ${why}`));
   }
 
-  /** In one of the steps of an installation. */
+  /** Crashes the process at some step of a snapshot installation. */
   #crashSoon({ machine, id }: SimulatedProcess): void {
     const random = this.world.random(`crashes of ${id}`);
     const [delayUs, downUs, withPower] = [random.logUniform(150, 200_000), random.below(500_000), random.chance(0.5)];
@@ -249,13 +249,13 @@ export class Cluster implements Surroundings {
   }
 }
 
-/** Tells the commands of this machine's present process. */
+/** The origin that identifies the commands of the machine's current process. */
 export function originOf({ id, starts }: Machine): number {
   const [node = "", directory = "1"] = id.slice(1).split(".");
   return (Number.parseInt(node, 10) * 100 + Number.parseInt(directory, 10)) * 1000 + starts;
 }
 
-/** Of the machine of that name. */
+/** The member entry for the machine with this id. */
 export function memberOf(id: string): Member {
   const number = Number.parseInt(id.slice(1), 10);
   return {
@@ -266,7 +266,10 @@ export function memberOf(id: string): Member {
   };
 }
 
-/** Raises that are not applied yet stand among the newest entries, or in the snapshot that takes their place. */
+/**
+ * Whether the cluster version may have been raised here. An unapplied raise is among the newest entries, or in the
+ * snapshot that replaces them.
+ */
 function isRaisedIn({ configuration, log, bootScan, installing }: RaftState): boolean {
   const isNamed = log.tail.some((entry) => entry.kind === "configuration" && entry.change.level !== undefined);
   return levelOf(configuration) > 1 || isNamed || bootScan !== null || installing !== null;

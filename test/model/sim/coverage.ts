@@ -1,6 +1,7 @@
 /**
  * @module
- * What was seen at least once: a simulation that never meets the rare cases proves nothing about them.
+ * Coverage points that must be hit at least once. A simulation that never reaches the rare cases proves nothing about
+ * them.
  */
 
 import type { FaultClass } from "./swarm.ts";
@@ -98,7 +99,7 @@ export class Coverage {
     this.faults.set(name, (this.faults.get(name) ?? 0) + 1);
   }
 
-  /** What has never been seen. */
+  /** The coverage points that were never hit. */
   missing(): string[] {
     return [...this.counts].filter(([, count]) => count === 0).map(([name]) => name);
   }

@@ -1,6 +1,7 @@
 /**
  * @module
- * What simulated clients ask, of whom: drawn so that conditions and compares often hold, and often just do not.
+ * Generates the requests of simulated clients and picks their nodes. Conditions and compares often hold, and often
+ * narrowly fail.
  */
 
 import type { IngressRequest } from "../../../src/actors/ingress/request.ts";
@@ -18,7 +19,7 @@ import type { SimulatedProcess } from "./node/process.ts";
 import type { Random } from "./random.ts";
 import type { World } from "./world.ts";
 
-/** Beside those of the swarm: put together with others, or held by leases. */
+/** Keys besides the swarm's: written together with other keys, or attached to leases. */
 const furtherKeys = ["pair", "held1", "held2"] as const;
 const ttlMsMax = 4_000;
 
@@ -32,7 +33,7 @@ export class Draws {
     this.#world = cluster.world;
   }
 
-  /** Often the one that was asked before, or a leader. Undefined: none is alive. */
+  /** Prefers the previous process, then a leader. Undefined if none is running. */
   process(random: Random, last: SimulatedProcess | null): SimulatedProcess | undefined {
     const { processes } = this.#cluster;
     const leaders = processes.filter(({ raft }) => raft.core?.role === "leader");
@@ -53,7 +54,7 @@ export class Draws {
     return Buffer.from(`key${random.below(this.#world.swarm.keys)}`);
   }
 
-  /** Never the same twice. */
+  /** Every value is unique. */
   value(random: Random): Uint8Array {
     this.#values += 1;
     const text = `value${this.#values}`;
@@ -88,7 +89,7 @@ export class Draws {
     return { kind: "put", key, value, leaseId: 0, condition };
   }
 
-  /** Of one that holds somebody's keys: another is put with it, or it is ended. */
+  /** Picks a lease that has keys, and attaches another key to it or revokes it. */
   #useOfLease(random: Random, key: Uint8Array): Operation {
     const { model } = this.#cluster.ledger;
     const leaseIds = [...model.stateAt(model.revision).values()].map(({ leaseId }) => leaseId).filter((id) => id !== 0);
@@ -98,7 +99,7 @@ export class Draws {
     return random.chance(0.6) ? { kind: "leaseRevoke", leaseId } : { kind: "put", key, value, leaseId, condition };
   }
 
-  /** A document of the cluster that is no key; mostly put, at times deleted. */
+  /** Puts or, less often, deletes a metadata item. */
   #setting(random: Random): Operation {
     const space = random.pick(["tokens", "caches"] as const);
     const name = Buffer.from(`setting${random.below(3)}`);
@@ -110,7 +111,7 @@ export class Draws {
     return rangeOfPrefix(Buffer.from(random.pick(["", "k", "key", "key0", "p"])));
   }
 
-  /** Changes nothing. */
+  /** A transaction that only reads. */
   lookingTransaction(random: Random): Transaction {
     const looks = (): TransactionOperation[] => [
       { kind: "get", key: this.key(random) },
@@ -134,7 +135,7 @@ export class Draws {
     return choice === 2 && record !== null ? { kind: "modRevision", revision: record.modRevision } : { kind: "none" };
   }
 
-  /** About `key` and others; changes `key` or nothing. */
+  /** A transaction on `key` and other keys. Its success branch always puts `key`. */
   #transaction(random: Random, key: Uint8Array, depth: number): Transaction {
     const others = [...Array(this.#world.swarm.keys).keys()].map((at) => `key${at}`);
     const keys = [...others, ...furtherKeys].filter((name) => name !== key.toString());
@@ -147,7 +148,7 @@ export class Draws {
     return { compares, success: [...branch(random.below(4)), put], failure: branch(random.below(3)) };
   }
 
-  /** Of what the key is now, which may be over when the transaction comes. */
+  /** Compares with the key's current state, which may have changed when the transaction is applied. */
   #compare(random: Random, key: Uint8Array): Compare {
     const { model } = this.#cluster.ledger;
     const record = model.at(key, model.revision);
@@ -176,7 +177,7 @@ export class Draws {
     return { kind: "put", key, value: this.value(random), leaseId, ttlMs };
   }
 
-  /** Mostly none; one that somebody holds, or that is over by now. */
+  /** Usually no lease; otherwise an existing or an expired one. */
   #leaseId(random: Random): number {
     if (random.chance(0.8)) return 0;
     const { leases } = this.#cluster.ledger.model;

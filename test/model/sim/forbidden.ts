@@ -1,7 +1,6 @@
 /**
  * @module
- * Clocks, timers and randomness of the process: while a simulation runs, whoever touches them fails it, for
- * what they give is not the same a second time.
+ * Makes the real clocks, timers and randomness throw while a simulation runs, because they are not deterministic.
  */
 
 interface Place {
@@ -20,7 +19,7 @@ const places: readonly Place[] = [
   { owner: crypto, name: "randomUUID" },
 ];
 
-/** Runs `work`, which waits for nothing but itself. */
+/** Runs `work`, which must not wait for real timers or I/O. */
 export async function withoutProcessTime<Result>(work: () => Promise<Result>): Promise<Result> {
   const before = places.map(({ owner, name }) => Object.getOwnPropertyDescriptor(owner, name));
   for (const { owner, name } of places) {

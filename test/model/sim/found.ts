@@ -1,7 +1,7 @@
 /**
  * @module
- * The disks of a cluster that has been founded: as if its first node had taken in all others, one after the other, and
- * then everything had been switched off.
+ * Prepares the disks of a bootstrapped cluster, as if its first node had added the others one by one and all had then
+ * been shut down.
  */
 
 import type { Entry } from "../../../src/raft/types.ts";
@@ -16,7 +16,7 @@ import type { Machine } from "./node/process.ts";
 const founder = "n1";
 const term = 2;
 
-/** Machines that hold one log; a single one founds its cluster by itself. Resolves when all is durable. */
+/** Adds machines with identical logs; a single machine bootstraps by itself. Resolves when the logs are durable. */
 export async function found(cluster: Cluster): Promise<void> {
   const { nodes } = cluster.world.swarm;
   const ids = Array.from({ length: nodes }, (_, at) => `n${at + 1}`);

@@ -1,6 +1,6 @@
 /**
  * @module
- * Changes of several members at once, as no route asks for yet, proposed where routes do.
+ * Changes of several members at once. No route requests these yet, so they go straight to the raft actor.
  */
 
 import type { ConfigurationChange } from "../../../src/raft/types.ts";
@@ -11,7 +11,7 @@ import type { Random } from "./random.ts";
 
 export class JointChanges {
   readonly #cluster: Cluster;
-  /** Does something so many microseconds later, unless the storm is over by then. */
+  /** Runs `work` after a delay, unless the fault phase has ended by then. */
   readonly #after: (delayUs: number, work: () => void) => void;
   #proposals = 0;
 
@@ -33,12 +33,12 @@ export class JointChanges {
     };
     this.#cluster.world.fault("jointChange", chosen.join(), "", [], () => {
       this.#ask(process, change);
-      // Somebody looks after a change that is to be left by hand.
+      // An operator leaves an explicit joint configuration later.
       if (isExplicit) this.#after(random.logUniform(100_000, 2_000_000), () => this.leave());
     });
   }
 
-  /** Asks every node that leads, or believes so. */
+  /** Proposes leaving the joint configuration at every node that considers itself leader. */
   leave(): void {
     for (const process of this.#cluster.processes) {
       if (process.raft.core?.role === "leader") this.#ask(process, { steps: [], transition: "auto" });

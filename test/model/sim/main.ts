@@ -25,14 +25,14 @@ const usage = `Usage: npm run sim -- [options]
   --without a,b    with --seed: leave out these classes of faults
   --skip 1,2       with --seed: leave out these faults, by number
   --once           run no seed a second time
-  --brief          a failing seed is not made small
-  --planted        put known bugs into the code, one after the other: each must be found
-  --others         with --planted: do all other tests find it, too? --sample tries them against so many bugs
+  --brief          do not shrink a failing seed
+  --planted        plant known bugs in the code, one at a time: each must be found
+  --others         with --planted: do all other tests find it, too? --sample tries them against that many bugs
   --only TEXT      with --planted: only bugs whose names contain it; names of subtler forms have a colon
-  --mutants        change the core and the storage mechanically: 85 % must be noticed by their tests or by --seeds
+  --mutants        mutate the core and the storage: 85 % must be killed by their tests or by --seeds
                    seeds (60)
   --sample N       with --mutants and --others: how many are drawn (40); --first draws the same again
-  --from N         with --mutants: leave out the first N of them; --minutes M begins none after that
+  --from N         with --mutants: leave out the first N of them; --minutes M starts none after that time
 `;
 
 const { values } = parseArgs({
@@ -152,7 +152,7 @@ function speedOf({ simulatedSeconds, wallSeconds }: Omit<Progress, "seeds">): st
   return `${simulatedSeconds.toFixed(0)} simulated seconds in ${wallSeconds.toFixed(1)} s: ${ratio} x`;
 }
 
-/** At most four lines a second, and only for somebody who looks. */
+/** Prints at most four lines a second, and only to a terminal. */
 function showProgress(): (progress: Progress) => void {
   let shownAt = 0;
   return (progress) => {

@@ -1,6 +1,6 @@
 /**
  * @module
- * A moment of a simulated state: its rows as they are, since no simulated time passes while it is read.
+ * A read view of a simulated state. It reads the live rows, since no simulated time passes while it is in use.
  */
 
 import { metaKey } from "../../../src/kv/rows/keys.ts";
@@ -9,13 +9,13 @@ import type { Row, RowCursor, RowMoment } from "../../../src/storage/state/state
 import type { StateRows } from "./node/state-disk.ts";
 
 export function momentOf(rows: StateRows): RowMoment {
-  // Every batch writes this row anew.
+  // Every batch rewrites this row.
   const began = rows.get(metaKey);
   const scan = ({ from, to, order }: Scan): RowCursor => {
     let rest: readonly Row[] | null = null;
     return {
       next(rowsMax) {
-        if (rows.get(metaKey) !== began) throw new Error("a moment is read before anything else happens");
+        if (rows.get(metaKey) !== began) throw new Error("the state changed while a view was being read");
         rest ??= order === "desc" ? rows.rows(from, to).toReversed() : rows.rows(from, to);
         const read = rest.slice(0, rowsMax);
         rest = rest.slice(rowsMax);

@@ -1,6 +1,6 @@
 /**
  * @module
- * What goes wrong: each class of faults draws from a stream of its own when, whom and how.
+ * Injects faults. Each fault class draws its times, targets and parameters from its own random stream.
  */
 
 import type { MemberChange } from "../../../src/actors/ingress/request.ts";
@@ -16,7 +16,7 @@ import type { World } from "./world.ts";
 
 const machinesMax = 8;
 const adminTimeoutMs = 5_000;
-/** How often it is looked whether a node that joins votes yet. */
+/** The interval for checking whether a joining node has become a voter. */
 const votesPollUs = 300_000;
 
 type Inflict = (random: Random) => void;
@@ -43,7 +43,7 @@ export class Nemesis {
     this.#setDrift();
   }
 
-  /** The storm is over: everything runs, and everything is reached, but for those that stay down. */
+  /** Ends the fault phase: restores all links, and starts every machine except `staysDown`. */
   end(staysDown: string | null): void {
     const { network, machines } = this.#cluster;
     this.#world.stormy = false;
@@ -60,8 +60,8 @@ export class Nemesis {
   }
 
   /**
-   * Whoever replaces a node ends its old process. As long as that runs, a member that has not heard of the change may keep
-   * to it, and refuse the new one.
+   * Stops the old processes of replaced nodes, as an operator would. While one runs, a member that has missed the
+   * change may stay connected to it and reject the new one.
    */
   endReplaced(): void {
     const { machines, ledger } = this.#cluster;
@@ -112,7 +112,7 @@ export class Nemesis {
 
   #process(random: Random): SimulatedProcess | null {
     const { processes } = this.#cluster;
-    // Leaders are hit as often as all others together: there most is at stake.
+    // Leaders are hit about as often as all other nodes together, because most is at stake there.
     const leaders = processes.filter(({ raft }) => raft.core?.role === "leader");
     if (leaders.length > 0 && random.chance(0.4)) return random.pick(leaders);
     return processes.length === 0 ? null : random.pick(processes);
@@ -147,7 +147,7 @@ export class Nemesis {
     this.#cut("cutNode", random, bothWays(others.map((other) => [id, other])));
   }
 
-  /** For long enough that there is another one meanwhile; clients may still reach it, so that its log grows apart. */
+  /** Cuts off a leader long enough for a new election. Clients may still reach it, so its log diverges. */
   #cutLeader(random: Random): void {
     const leaders = this.#cluster.processes.filter(({ raft }) => raft.core?.role === "leader");
     if (leaders.length === 0) return;
@@ -175,7 +175,7 @@ export class Nemesis {
     this.#cut("cutOneWay", random, ways);
   }
 
-  /** Each reaches its two neighbours alone. */
+  /** Each node reaches only its two neighbours. */
   #cutRing(random: Random): void {
     const ids = random.some([...this.#cluster.machines.keys()], machinesMax);
     const ways: [string, string][] = [];
@@ -185,13 +185,13 @@ export class Nemesis {
         if (distance > 1 && distance < ids.length - 1) ways.push([a, b]);
       }
     }
-    // Of three, one link is cut.
+    // With three nodes, one link is cut.
     const [a, b] = ids;
     if (ids.length === 3 && a !== undefined && b !== undefined) ways.push([a, b], [b, a]);
     this.#cut("cutRing", random, ways);
   }
 
-  /** All links to a node take long, or all from it, or both: what it knows of others is old, or they of it. */
+  /** Delays all links to a node, from it, or both, so that it or its peers act on stale information. */
   #farNode(random: Random): void {
     const { id } = this.#process(random) ?? this.#machine(random);
     const others = [...this.#cluster.machines.keys()].filter((other) => other !== id);
@@ -296,7 +296,7 @@ export class Nemesis {
     });
   }
 
-  /** A member comes back under its id with another data directory, and mostly its old process runs on. */
+  /** Replaces a member's data directory under the same id. The old process usually keeps running. */
   #replace(random: Random): void {
     const { machines, ledger } = this.#cluster;
     const [nodeId] = random.some(Object.keys(ledger.configuration.members), 1);
@@ -319,8 +319,8 @@ export class Nemesis {
   }
 
   /**
-   * Once the new node votes, it is away while a leader is looked for: others meet the old process under its id, and must
-   * not count it.
+   * Once the new node is a voter, stops it and forces an election. The others then reach the old process under its id,
+   * and must not count it.
    */
   #leaveToOld(old: Machine, machine: Machine, random: Random): void {
     const { configuration } = this.#cluster.ledger;
@@ -342,7 +342,7 @@ export class Nemesis {
     this.#change(process, { kind: "join", member: { ...memberOf(machine.id), nodeId: machine.nodeId, joinsAs } });
   }
 
-  /** Asks for what is joint, and is to be left by hand, to be left. */
+  /** Proposes leaving an explicit joint configuration. */
   leaveJoint(): void {
     this.#jointChanges.leave();
   }
@@ -356,7 +356,7 @@ export class Nemesis {
     if (random.chance(0.3)) this.#after(random.logUniform(500, 50_000), () => this.#deafenTransferor(random));
   }
 
-  /** Who hands over hears no more of it: others go on, and it believes that it still leads. */
+  /** Cuts all links to a leader during a transfer: the others move on while it still considers itself leader. */
   #deafenTransferor(random: Random): void {
     const id = this.#cluster.processes.find(({ raft }) => (raft.core?.transferee ?? null) !== null)?.id;
     if (id === undefined) return;

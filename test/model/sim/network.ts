@@ -1,7 +1,7 @@
 /**
  * @module
- * The network between simulated nodes. What a turn has for a peer is one frame, encoded by the sender and parsed as
- * from a stranger by the receiver; a link is one direction between two processes, and is made anew when it breaks.
+ * The network between simulated nodes. A step's messages for one peer form one frame, which the sender encodes and the
+ * receiver parses as untrusted input. A link is one direction between two processes, and reconnects when it breaks.
  */
 
 import { expectedIncarnation, hearsLeader } from "../../../src/actors/raft/step/known-incarnation.ts";
@@ -19,7 +19,7 @@ import type { Machine, SimulatedProcess } from "./node/process.ts";
 import type { Random } from "./random.ts";
 import type { World } from "./world.ts";
 
-/** A link that has been silent for so long is given up by both its ends. */
+/** Both ends drop a link that has been silent for this long. */
 const linkDeadUs = 5_000_000;
 
 interface Frame {
@@ -27,20 +27,23 @@ interface Frame {
   /** The process that the link led to. */
   readonly to: SimulatedProcess;
   readonly bytes: Uint8Array;
-  /** Whether it may be lost alone or come out of order: a proposal is handed on within one connection. */
+  /**
+   * Whether the frame may be dropped on its own or reordered. A forwarded proposal may not, because it travels within
+   * one connection.
+   */
   readonly isMovable: boolean;
 }
 
 interface Link {
   readonly from: string;
   readonly to: string;
-  /** Names the way, as `way` does. */
+  /** The result of `linkName`. */
   readonly name: string;
   epoch: number;
   lastArrival: number;
-  /** Nothing is taken before then: it is being dialled. */
+  /** The link is connecting until this time, and accepts no frames. */
   openFrom: number;
-  /** What waits for the partition to end. */
+  /** Frames that wait for the partition to end. */
   held: Frame[];
   heldSince: number;
 }
@@ -52,11 +55,11 @@ export class Network {
   readonly #links: Link[] = [];
   /** By sender, then by receiver. */
   readonly #linksFrom = new Map<string, Map<string, Link>>();
-  /** How many cuts lie on the way from one node to another. */
+  /** The number of active cuts, by link name. */
   readonly #cuts = new Map<string, number>();
-  /** Which machine each process heard last under the id of a node that was replaced: it answers there. */
+  /** For each process, the machine that last sent under the id of a replaced node. Responses go to that machine. */
   readonly #heard = new WeakMap<SimulatedProcess, Map<string, Machine>>();
-  /** What a way takes longer than usual, in microseconds. */
+  /** Extra latency in microseconds, by link name. */
   readonly #detours = new Map<string, number>();
 
   constructor(world: World, machines: ReadonlyMap<string, Machine>) {
@@ -69,7 +72,7 @@ export class Network {
     return this.#isCut(way(from, to));
   }
 
-  /** Cuts these ways; what is given mends them. */
+  /** Cuts these links, and returns a function that restores them. */
   cut(ways: readonly (readonly [from: string, to: string])[]): () => void {
     for (const [from, to] of ways) this.#cuts.set(way(from, to), (this.#cuts.get(way(from, to)) ?? 0) + 1);
     return () => {
@@ -81,7 +84,7 @@ export class Network {
     };
   }
 
-  /** All that goes these ways takes so much longer; what is given ends it. */
+  /** Adds latency to these links, and returns a function that removes it. */
   detour(ways: readonly (readonly [from: string, to: string])[], longerUs: number): () => void {
     for (const [from, to] of ways) this.#detours.set(way(from, to), longerUs);
     return () => {
@@ -89,7 +92,7 @@ export class Network {
     };
   }
 
-  /** The machine that a process speaks to under a node's id: there may be several. */
+  /** The machine that a process reaches under a node id, which several machines may share. */
   reached(from: SimulatedProcess, nodeId: string): Machine | null {
     if (!this.#isReplaced(nodeId)) return this.#machines.get(nodeId) ?? null;
     const known = [...this.#machines.values()].filter((machine) => machine.nodeId === nodeId);
@@ -114,13 +117,13 @@ export class Network {
     this.#transmit(link, frame);
   }
 
-  /** How long a piece of a snapshot takes; null when it does not arrive. */
+  /** The latency of one snapshot chunk; null if it is lost. */
   travelUs(from: string, to: string): number | null {
     if (this.isCut(from, to) || this.isCut(to, from) || this.#world.hits("drop")) return null;
     return this.#delay(way(from, to));
   }
 
-  /** The connection breaks: what is on its way is lost from some point on. */
+  /** Resets the connection. Frames in flight may be lost. */
   reset(from: string, to: string): void {
     const link = this.#link(from, to);
     link.epoch += 1;
@@ -137,7 +140,7 @@ export class Network {
     }
   }
 
-  /** A process is gone; after a power cut nobody hears of it. */
+  /** A process has exited. After a power cut, its peers get no connection reset. */
   onEnded(id: string, withPower: boolean): void {
     for (const other of this.#machines.keys()) {
       if (other === id) continue;
@@ -182,7 +185,7 @@ export class Network {
     });
   }
 
-  /** Comes again later, perhaps to the next process of its receiver, or from one that is gone. */
+  /** Delivers the frame again later, possibly after its sender or receiver has restarted. */
   #replayLater(link: Link, frame: Frame): void {
     this.#world.schedule.after(this.#random.logUniform(10_000, 5_000_000), () => {
       const target = this.#machines.get(frame.to.id)?.process;
@@ -230,9 +233,9 @@ export class Network {
   }
 
   /**
-   * Two machines may speak under one id. As the hello has it, another one than the receiver knows is heard while that
-   * hears no leader and does not hear the one that it knows; and now and then, since connections that stand are judged
-   * with the members alone.
+   * Two machines may use one node id. As in the real handshake, an unexpected incarnation is accepted while the
+   * receiver has contact with neither a leader nor the expected incarnation. It is also accepted at random, because
+   * established connections are revalidated only against the membership.
    */
   #isHeard(by: SimulatedProcess, { machine: from }: SimulatedProcess): boolean {
     const { raft, machine } = by;
@@ -269,7 +272,7 @@ export class Network {
     this.#tellUnreachable(frame.from, frame.to.machine.nodeId);
   }
 
-  /** What waited comes late, or its connection had been given up. */
+  /** Either the held frames arrive late, or the connection is reset. */
   #onMended(link: Link): void {
     const held = link.held.splice(0);
     if (held.length === 0) return;
@@ -304,7 +307,7 @@ export class Network {
   }
 }
 
-/** Does a node read what the other one's cluster writes? Else either refuses the other's hello. */
+/** Whether the node supports the cluster version of `by`. If not, both sides reject the handshake. */
 export function canRead({ raft }: SimulatedProcess, by: SimulatedProcess): boolean {
   return raft.config.options.levelMax >= levelOf(by.raft.core?.configuration ?? emptyConfiguration);
 }

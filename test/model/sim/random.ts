@@ -1,7 +1,7 @@
 /**
  * @module
- * Randomness of the simulator: one seed, and a stream of its own for everybody who draws, so that leaving one
- * out changes nothing that the others draw.
+ * The simulator's randomness: one seed, and a separate stream for each consumer, so that removing one consumer does not
+ * change what the others draw.
  */
 
 import { Random as SeededRandom } from "../../../scripts/stage/random.ts";
@@ -14,7 +14,7 @@ export class Random extends SeededRandom {
     for (let round = 0; round < 4; round += 1) this.next();
   }
 
-  /** A whole number in [from, end). */
+  /** An integer in [from, end). */
   between(from: number, end: number): number {
     return from + this.below(end - from);
   }
@@ -28,7 +28,7 @@ export class Random extends SeededRandom {
     return from * (end / from) ** this.next();
   }
 
-  /** How long until the next of events that come `perSecond`, in microseconds. */
+  /** The wait for the next event of a Poisson process with rate `perSecond`, in microseconds. */
   waitUs(perSecond: number): number {
     return Math.ceil((-Math.log(1 - this.next()) / perSecond) * 1e6);
   }

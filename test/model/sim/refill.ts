@@ -1,7 +1,7 @@
 /**
  * @module
- * A node whose disk cannot be forgiven gives its place up and joins again with a new directory, as it does by itself
- * (`src/cluster/heal`).
+ * Resyncs a node whose rollback cannot be resolved: it leaves the cluster and joins again with a new directory, as a
+ * real node does by itself (`src/cluster/heal`).
  */
 
 import type { MemberChange } from "../../../src/actors/ingress/request.ts";
@@ -12,12 +12,12 @@ import type { Machine } from "./node/process.ts";
 const timeoutMs = 5_000;
 const pollUs = 500_000;
 
-/** Goes on, in storm and calm, until the new one is a member. */
+/** Retries, during and after the fault phase, until the new directory is a member. */
 export function refill(cluster: Cluster, requests: Requests, lost: Machine): void {
   const { world, machines, ledger } = cluster;
   const { nodeId } = lost;
   if (lost.isGivenUp) return;
-  world.trace.note("refill", lost.id, "");
+  world.trace.note("resync", lost.id, "");
   lost.isGivenUp = true;
   lost.log.forgotten = null;
   cluster.end(lost, { withPower: true });

@@ -1,7 +1,7 @@
 /**
  * @module
- * Simulated time, in whole microseconds, and what is to happen when. What is due at the same time happens in the
- * order in which it was scheduled.
+ * Simulated time, in whole microseconds, and the event queue. Events that are due at the same time run in the order in
+ * which they were scheduled.
  */
 
 interface Event {
@@ -40,7 +40,7 @@ export class Schedule {
     this.at(this.#now + Math.max(0, Math.round(delayUs)), run);
   }
 
-  /** Goes on to the next event and runs it; false when there is none up to and with `until`. */
+  /** Advances to the next event and runs it. Returns false if none is due at or before `until`. */
   step(until: number): boolean {
     const next = this.#heap[0];
     if (next === undefined || next.at > until) {

@@ -1,7 +1,6 @@
 /**
  * @module
- * Makes a failing seed small: leaves out whole classes of faults, then single faults, as long as the same invariant
- * breaks.
+ * Shrinks a failing seed: removes whole fault classes, then single faults, as long as the same invariant is violated.
  */
 
 import { type RunResult, simulate } from "./simulation.ts";
@@ -37,7 +36,7 @@ export async function shrink(seed: number): Promise<Shrunk> {
     const fewer = new Set([...without, name]);
     if (await stillFails({ without: fewer, skipped })) without = fewer;
   }
-  // Numbers count all faults that were due, so that leaving one out renames no other.
+  // Skipped faults keep their numbers, so skipping one does not renumber the others.
   let piece = Math.ceil(best.faults.length / 2);
   while (piece >= 1 && runs < runsMax) {
     const numbers = best.faults.map(({ number }) => number);

@@ -6,7 +6,7 @@ import { allPlanted, altered } from "./bugs/planted.ts";
 import { runCampaign } from "./campaign.ts";
 import { simulate } from "./simulation.ts";
 
-/** Fresh ones each time: what fails once is run again by its number. */
+/** The seeds differ on every run. A failure is reproduced by its seed. */
 const freshSeeds = 200;
 
 describe("simulated clusters", function () {
@@ -14,7 +14,7 @@ describe("simulated clusters", function () {
   // timeout would end no hang: it would only fail a slow machine afterwards.
   this.timeout(0);
 
-  it("keep every invariant, whatever goes wrong, and come right afterwards", async () => {
+  it("keep every invariant under all faults, and recover afterwards", async () => {
     const firstSeed = Date.now() % 2 ** 31;
     const { failure, coverage, seeds } = await runCampaign({
       firstSeed,
@@ -28,7 +28,7 @@ describe("simulated clusters", function () {
     expect(coverage.missing(), `npm run sim -- --first ${firstSeed} --seeds ${freshSeeds}`).to.have.lengthOf.below(3);
   });
 
-  it("do the same twice, to the last event", async () => {
+  it("produce the same trace for the same seed", async () => {
     const lines: string[][] = [[], []];
     const results = [];
     for (const seen of lines) results.push(await simulate({ seed: 11, print: (line) => void seen.push(line) }));
@@ -36,7 +36,7 @@ describe("simulated clusters", function () {
     expect(results[1]).to.deep.equal(results[0]);
   });
 
-  it("never ask the process for its clock, timers or randomness", async () => {
+  it("never use the real clock, timers or randomness", async () => {
     const running = simulate({ seed: 12 });
     expect(() => Date.now()).to.throw("asked the process itself");
     expect(() => Math.random()).to.throw("asked the process itself");
@@ -46,15 +46,15 @@ describe("simulated clusters", function () {
   });
 });
 
-describe("what is known to be wrong", () => {
-  it("is planted only where its line stands once", () => {
+describe("planted bugs and mutants", () => {
+  it("a bug is planted only if its text occurs exactly once", () => {
     const bug = { name: "a bug", file: "a file", text: "a < b", replacement: "a <= b" };
     expect(altered("if (a < b)", bug)).to.equal("if (a <= b)");
     expect(() => altered("if (a > b)", bug)).to.throw("0 times");
     expect(() => altered("a < b; a < b", bug)).to.throw("2 times");
   });
 
-  it("has a name of its own, and still its line in what is built", () => {
+  it("every bug has a unique name, and its text is still in the build", () => {
     expect(new Set(allPlanted.map(({ name }) => name)).size).to.equal(allPlanted.length);
     for (const bug of allPlanted) {
       const built = readFileSync(new URL(`../../../src/${bug.file}.js`, import.meta.url), "utf8");
@@ -62,7 +62,7 @@ describe("what is known to be wrong", () => {
     }
   });
 
-  it("is made of one line by one mechanical change", () => {
+  it("a mutant is one mechanical change to one line", () => {
     expect(changesOf("    if (a < b && c === 1)")).to.have.members([
       "    if (a <= b && c === 1)",
       "    if (a < b || c === 1)",

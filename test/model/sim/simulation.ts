@@ -1,7 +1,7 @@
 /**
  * @module
- * One run of one seed: a storm in which nothing may go wrong that must not, then calm in which everything must come
- * right within bounds.
+ * Runs one seed: a fault phase in which safety must hold, then a recovery phase in which the cluster must recover
+ * within time limits.
  */
 
 import { nextTick } from "node:process";
@@ -26,9 +26,9 @@ import { Violation, World } from "./world.ts";
 
 export interface RunOptions {
   readonly seed: number;
-  /** Classes of faults that are left out. */
+  /** Fault classes to disable. */
   readonly without?: ReadonlySet<string>;
-  /** Single faults that are left out, by number. */
+  /** Single faults to skip, by number. */
   readonly skipped?: ReadonlySet<number>;
   readonly coverage?: Coverage;
   readonly print?: (line: string) => void;
@@ -36,7 +36,7 @@ export interface RunOptions {
 
 export interface RunResult {
   readonly seed: number;
-  /** Null: all went well. */
+  /** Null if all invariants held. */
   readonly violation: Violation | null;
   readonly digest: string;
   readonly events: number;
@@ -45,21 +45,24 @@ export interface RunResult {
 }
 
 const settled = Promise.resolve();
-/** Election timeouts until there must be a leader, after the storm. */
+/** A leader must be elected within this many election timeouts after the fault phase. */
 const electionTimeoutsMax = 10;
-/** Without pre-votes, who cannot win may be the first to campaign several times running, and each time the others wait anew. */
+/**
+ * The same without pre-votes: a node that cannot win may campaign first several times in a row, and reset the others'
+ * timers each time.
+ */
 const unvotedTimeoutsMax = 20;
 const settleUs = 20_000_000;
 const calmUs = 500_000;
 const stepUs = 50_000;
 const leasesLateMsMax = 2_000;
 
-/** Never rejects for what the simulated nodes do. */
+/** Never rejects because of what the simulated nodes do. */
 export function simulate(options: RunOptions): Promise<RunResult> {
   return withoutProcessTime(() => withStacks(options.print !== undefined, () => new Simulation(options).run()));
 }
 
-/** Errors say that rows have to be read first, thousands of times a run: where from, only the reader of a trace asks. */
+/** Stack traces are captured only when a trace is printed: errors signal missing rows thousands of times a run. */
 async function withStacks<Result>(areWanted: boolean, work: () => Promise<Result>): Promise<Result> {
   const { stackTraceLimit } = Error;
   if (!areWanted) Error.stackTraceLimit = 0;
@@ -119,7 +122,7 @@ class Simulation {
       isFounded = true;
     });
     await this.#drain();
-    await this.#until("the cluster is founded", 1_000_000, () => isFounded);
+    await this.#until("the cluster is bootstrapped", 1_000_000, () => isFounded);
   }
 
   async #storm(): Promise<void> {
@@ -136,17 +139,17 @@ class Simulation {
     await this.#until("a leader is elected", this.#electionUs, () => this.#hasLeader());
     await this.#runTo(this.#schedule.now + calmUs);
     this.#clients.close();
-    await this.#until("every request is answered", settleUs, () => {
+    await this.#until("every request has a response", settleUs, () => {
       const overdue = this.#requests.overdue(1_000);
-      this.#world.check(overdue.length === 0, "Every request is answered once", () => `no answer: ${overdue.join()}`);
+      this.#world.check(overdue.length === 0, "Every request is answered once", () => `no response: ${overdue.join()}`);
       return this.#requests.waiting === 0;
     });
-    await this.#until("every place of a write is free again", settleUs, () => {
+    await this.#until("every write slot is free again", settleUs, () => {
       return this.#cluster.processes.every(({ ingress }) => ingress.inFlight === 0);
     });
-    await this.#until("no disk lacks what it once held", settleUs, () => !this.#cluster.isAnySetBack);
+    await this.#until("every rollback is resolved", settleUs, () => !this.#cluster.isAnySetBack);
     this.#nemesis.endReplaced();
-    await this.#until("no change of members is under way", settleUs, () => this.#isSettledConfiguration());
+    await this.#until("no membership change is in progress", settleUs, () => this.#isSettledConfiguration());
     await this.#loseOne();
     await this.#askAll();
     await this.#until("all members are equal", settleUs, () => this.#areEqual());
@@ -157,11 +160,11 @@ class Simulation {
     await this.#until("every node knows the tokens and cache groups", settleUs, () => {
       return this.#members().every(({ ingress }) => areSettingsKnown(model, ingress.settings));
     });
-    await this.#until("leases that are due have ended", settleUs, () => this.#haveLeasesEnded());
-    await this.#until("watches have been given every change", settleUs, () => this.#clients.haveSeenAll);
+    await this.#until("leases that are due have expired", settleUs, () => this.#haveLeasesEnded());
+    await this.#until("watches have received every change", settleUs, () => this.#clients.haveSeenAll);
   }
 
-  /** One voter may stay down for good, provided that no change of members is under way which counts on it. */
+  /** One voter may stay down permanently, unless a membership change might depend on it. */
   #staysDown(): string | null {
     return this.#areMembersChanged ? null : (this.#drawLost()?.lost.id ?? null);
   }
@@ -172,8 +175,8 @@ class Simulation {
   }
 
   /**
-   * A voter is lost for good when the members have just changed, and others lose their power in the same moment: who
-   * comes back and counts with the members of before has to hear of the present ones, and all must go on.
+   * Loses a voter permanently right after a membership change, and cuts the power of others at the same time. A node
+   * that restarts with the old configuration must learn the current one, and the cluster must make progress.
    */
   async #loseOne(): Promise<void> {
     const { machines, processes } = this.#cluster;
@@ -191,13 +194,13 @@ class Simulation {
     await this.#elect();
   }
 
-  /** A voter that the others can do without, and one of them that knows the present members. */
+  /** Picks a voter that the quorum can spare, and another voter that knows the current configuration. */
   #drawLost(): { readonly lost: Machine; readonly knower: string } | null {
     const { configuration, configurations } = this.#cluster.ledger;
     const { voters } = configuration;
     const random = this.#world.random("stays down");
     if (isJoint(configuration) || voters.length < 3 || random.chance(0.4)) return null;
-    // A node whose disk was set back needs all others.
+    // A node that was rolled back needs all the others.
     if (this.#cluster.isAnySetBack) return null;
     const lost = this.#cluster.machineOf(configuration, random.pick(voters));
     const changedAt = configurations.at(-1)?.index ?? 0;
@@ -208,7 +211,7 @@ class Simulation {
     return lost === undefined || knower === undefined ? null : { lost, knower: knower.id };
   }
 
-  /** An election timeout for those who led to notice that they do not any more, then there must be a leader. */
+  /** Gives former leaders time to step down, then requires a leader. */
   async #elect(): Promise<void> {
     const timeoutUs = this.#world.swarm.electionTimeoutTicks * tickMs * 1000;
     await this.#runTo(this.#schedule.now + 2 * timeoutUs);
@@ -216,7 +219,7 @@ class Simulation {
     await this.#runTo(this.#schedule.now + calmUs);
   }
 
-  /** A node whose disk was set back may wait for former voters first, and the election may need that node. */
+  /** A node that was rolled back may first wait for former voters, and the election may need that node. */
   get #electionUs(): number {
     const { preVote, electionTimeoutTicks } = this.#world.swarm;
     const waited = this.#cluster.isAnySetBack && this.#areMembersChanged ? forgivingTimeouts : 0;
@@ -251,7 +254,7 @@ class Simulation {
     return configuration.learners.every((id) => configuration.members[id]?.standing === "learner");
   }
 
-  /** A write, then a linearizable read on every member: both must be answered. */
+  /** Sends a write, then a linearizable read to every member. All must succeed. */
   async #askAll(): Promise<void> {
     const key = Buffer.from("last");
     const put = {
@@ -261,7 +264,7 @@ class Simulation {
       leaseId: 0,
       condition: { kind: "none" },
     } as const;
-    await this.#until("all members have applied the last change of members", settleUs, () => this.#knowTheirPlace());
+    await this.#until("all members have applied the last membership change", settleUs, () => this.#knowTheirPlace());
     let asker = this.#leader();
     await this.#until("a last write is applied", settleUs, () => {
       asker = this.#leader();
@@ -278,12 +281,12 @@ class Simulation {
       const read = { kind: "read", stale: false, minRevision: 0, redirect: false } as const;
       this.#requests.ask(process, read, { key, timeoutMs }, answered);
     }
-    await this.#until("last reads are answered", settleUs, () => answers.length === 1 + readers.length);
+    await this.#until("the last reads are served", settleUs, () => answers.length === 1 + readers.length);
     const isWell = answers[0] === "applied" && answers.slice(1).every((kind) => kind === "readable");
     this.#world.check(isWell, "Liveness after healing", () => `the last requests end ${answers.join()}`);
   }
 
-  /** Who was removed and is added again refuses reads, and rightly so, until it has applied that. */
+  /** A node that was removed and added again correctly rejects reads until it has applied its addition. */
   #knowTheirPlace(): boolean {
     const changedAt = this.#cluster.ledger.configurations.at(-1)?.index ?? 0;
     return this.#members().every(({ raft, ingress }) => {
@@ -296,7 +299,7 @@ class Simulation {
     return this.#members().every(({ store }) => store.meta?.appliedIndex === commitIndex);
   }
 
-  /** Those whose time was up a while ago. */
+  /** Whether all leases that were due a while ago have expired. */
   #haveLeasesEnded(): boolean {
     const core = this.#leader()?.raft.core ?? null;
     if (core === null) return false;
@@ -311,16 +314,16 @@ class Simulation {
     const limit = this.#schedule.now + withinUs;
     while (!condition()) {
       this.#world.check(this.#schedule.now < limit, "Liveness after healing", () => {
-        return `${withinUs / 1e6} s and not: ${what}; ${this.#summary()}`;
+        return `not true after ${withinUs / 1e6} s: ${what}; ${this.#summary()}`;
       });
       await this.#runTo(this.#schedule.now + stepUs);
     }
   }
 
-  /** What everybody is at, for the reader of a violation. */
+  /** The state of every node, for the message of a violation. */
   #summary(): string {
     const nodes = this.#cluster.processes.map(({ id, raft: { core }, store }) => {
-      if (core === null) return `${id} not begun`;
+      if (core === null) return `${id} not started`;
       const { voters, votersOutgoing } = core.configuration;
       const counts = votersOutgoing.length > 0 ? `${voters.join()}&${votersOutgoing.join()}` : voters.join();
       const { commitIndex, lastIndex } = core.log;
@@ -337,7 +340,7 @@ class Simulation {
     }
   }
 
-  /** Whatever an event throws is a violation: nodes catch what is theirs. */
+  /** Any exception from an event is a violation, because nodes catch their own errors. */
   #step(time: number): boolean {
     try {
       return this.#schedule.step(time);
@@ -350,7 +353,7 @@ class Simulation {
     }
   }
 
-  /** Lets promises run until they wait for simulated things alone: a tick comes when no microtask is left. */
+  /** Runs promises until they wait only for simulated events. `nextTick` fires once the microtask queue is empty. */
   async #drain(): Promise<void> {
     await settled;
     await new Promise<void>(nextTick);
@@ -361,5 +364,5 @@ class Simulation {
 function askedBy(inquiry: Inquiry | null): string {
   if (inquiry === null) return "";
   const by = [...inquiry.answers.keys()].join();
-  return ` asks (answered: ${by})${inquiry.setBack === null ? "" : ` was set back as ${inquiry.setBack.by} knows`}`;
+  return ` checks for a rollback (responses: ${by})${inquiry.setBack === null ? "" : ` was rolled back, as ${inquiry.setBack.by} knows`}`;
 }

@@ -1,7 +1,7 @@
 /**
  * @module
- * What one seed is made of: how large the cluster is, its bounds, its clients, and which classes of faults it meets
- * and how often. Each class is on in every second seed, so that no class hides behind another.
+ * The configuration of one seed: cluster size, limits, clients, and the enabled fault classes with their rates. Each
+ * class is enabled in half of the seeds, so that no class masks another (swarm testing).
  */
 
 import { redoBytesMax } from "../../../src/storage/state/redo-file.ts";
@@ -43,7 +43,7 @@ export type FaultClass =
   | "transfer"
   | "impatience";
 
-/** Events a simulated second, from and to; of a share, the share of what could be hit. */
+/** The range of each class's rate: events per simulated second or, for classes that use `hits`, a probability. */
 const rates: Readonly<Record<FaultClass, readonly [from: number, to: number]>> = {
   // Network.
   delay: [0.01, 0.5],
@@ -73,9 +73,9 @@ const rates: Readonly<Record<FaultClass, readonly [from: number, to: number]>> =
   crashWhileInstalling: [0.6, 1],
   pause: [0.05, 1],
   // Between the actors of a node.
-  slowEdges: [0.01, 0.5],
+  slowChannels: [0.01, 0.5],
   stalledActor: [0.05, 2],
-  lateBoard: [0.05, 0.9],
+  staleCounters: [0.05, 0.9],
   // Clocks.
   drift: [0.01, 0.3],
   clockJump: [0.02, 0.5],
@@ -85,7 +85,7 @@ const rates: Readonly<Record<FaultClass, readonly [from: number, to: number]>> =
   jointChange: [0.02, 0.5],
   transfer: [0.2, 2],
   // Clients.
-  impatience: [0.01, 0.5],
+  clientCancel: [0.01, 0.5],
 };
 
 export const faultClasses: readonly FaultClass[] = Object.keys(rates) as FaultClass[];
@@ -93,14 +93,14 @@ export const faultClasses: readonly FaultClass[] = Object.keys(rates) as FaultCl
 /** Milliseconds. */
 export const tickMs = 100;
 
-/** So much may each clock differ from true time where leaders answer reads by their leases. */
+/** The maximum clock drift when lease reads are enabled. */
 const driftOfLeasesMax = 0.05;
 
 export interface Swarm {
   readonly seed: number;
   /** Voters at the start, from 1 to 7. */
   readonly nodes: number;
-  /** Simulated microseconds with faults. */
+  /** The length of the fault phase, in simulated microseconds. */
   readonly stormUs: number;
   readonly electionTimeoutTicks: number;
   readonly heartbeatTicks: number;
@@ -120,11 +120,11 @@ export interface Swarm {
   readonly commitNotice: "eager" | "withEntries";
   readonly readConfirmation: "round" | "asker";
   readonly batchEntriesMax: number;
-  /** Of large commands: so few that they are worked on over many turns. */
+  /** Small values make large commands take many steps. */
   readonly itemsPerStep: number;
-  /** Leases that are looked at and ended together. */
+  /** The number of leases that are checked and expired together. */
   readonly dueRowsMax: number;
-  /** Of a batch that is told before it is written. */
+  /** The maximum size of a batch that is acknowledged before LevelDB writes it. */
   readonly redoBytesMax: number;
   readonly proposalsInFlightMax: number;
   readonly historyBytesMax: number;
@@ -134,20 +134,20 @@ export interface Swarm {
   readonly valueBytesMax: number;
   readonly thinkUs: number;
   readonly readShare: number;
-  /** Whether leaders answer reads by their leases. Then clocks keep to what that rests on. */
+  /** Whether leaders serve lease reads. If so, clocks stay within the assumptions of leases. */
   readonly leaseReads: boolean;
-  /** Whether nodes are started as the next release, one after the other, which reads all levels. */
+  /** Whether nodes are upgraded one by one to a release that supports all cluster versions. */
   readonly isUpgraded: boolean;
-  /** Of the writes, those that have an idempotency key. */
+  /** The fraction of writes with an idempotency key. */
   readonly keyedShare: number;
-  /** Clients that hold leases. */
+  /** The number of clients that hold leases. */
   readonly holders: number;
   readonly watches: number;
-  /** Whether clients send writes with tokens, which are made and revoked meanwhile. */
+  /** Whether clients write with tokens, which are created and revoked concurrently. */
   readonly tokens: boolean;
-  /** What each write of the state takes longer on one machine, while there are faults. */
+  /** The extra latency of each state write on one machine, during the fault phase. */
   readonly slowStateUs: number;
-  /** The rate of each class that is on. */
+  /** The rate of each enabled class. */
   readonly faults: ReadonlyMap<FaultClass, number>;
 }
 
@@ -167,7 +167,7 @@ export function drawSwarm(seed: number, without: ReadonlySet<string>): Swarm {
   const stormUs = Math.round(random.logUniform(3e6, 15e6));
   const electionTimeoutTicks = random.pick([3, 3, 4, 4, 5, 6, 8, 10]);
   const heartbeatTicks = random.pick([1, 1, 2]);
-  // As often as can be, or some three times in an election timeout.
+  // As often as possible, or about three times per election timeout.
   const idleTicks = new Random(seed, "idle heartbeats").pick([1, Math.floor(electionTimeoutTicks / 3)]);
   return {
     seed,
@@ -178,7 +178,7 @@ export function drawSwarm(seed: number, without: ReadonlySet<string>): Swarm {
     heartbeatTicks,
     idleHeartbeatTicks: Math.max(heartbeatTicks, idleTicks),
     preVote: random.chance(0.85),
-    // Who steps down late leans on its lease alone.
+    // A leader that steps down late relies on its lease alone.
     checkQuorum: random.pick([true, leaseReads || "eachTick", "eachTick"]),
     snapshotLogBytes: Math.round(random.logUniform(600, 20_000)),
     trailingEntries: Math.round(random.logUniform(1, 50)),
@@ -216,8 +216,8 @@ export function drawSwarm(seed: number, without: ReadonlySet<string>): Swarm {
 }
 
 /**
- * Of some seeds: large values, written without a pause, more than one node's state can keep up with. Then more than one
- * snapshot is made while a node that returns gets one.
+ * Some seeds write large values without pause, faster than one node's state can apply them. Several snapshots are then
+ * taken while a returning node receives one.
  */
 function drawLoad(seed: number): Partial<Swarm> {
   const random = new Random(seed, "load");
@@ -233,7 +233,7 @@ function drawLoad(seed: number): Partial<Swarm> {
   };
 }
 
-/** To what the leases of leaders rest on: clocks that differ little in rate, and none that leaps ahead. */
+/** Keeps the clocks within the assumptions of leader leases: little drift, and no jumps. */
 function keepClocks(faults: Map<FaultClass, number>): void {
   faults.delete("clockJump");
   const drift = faults.get("drift");

@@ -1,6 +1,7 @@
 /**
  * @module
- * What has happened, as a running hash and, when asked for, as lines: two runs of one seed must agree in it.
+ * The events of a run, as a running hash and optionally as printed lines. Two runs of one seed must have the same
+ * trace.
  */
 
 export class Trace {
@@ -19,12 +20,12 @@ export class Trace {
     return this.#events;
   }
 
-  /** Of everything noted so far. */
+  /** The hash of all events so far. */
   get digest(): string {
     return (this.#hash >>> 0).toString(16).padStart(8, "0");
   }
 
-  /** One event, with up to three numbers that tell it from others; their `names` are for the reader alone. */
+  /** Records one event with up to three identifying numbers. `names` labels them in printed lines only. */
   note(what: string, node: string, names: string, one = 0, two = 0, three = 0): void {
     this.#events += 1;
     let hash = Math.imul(this.#hash ^ this.#word(what), 0x01000193);

@@ -1,6 +1,6 @@
 /**
  * @module
- * What all parts of one simulated run share: time, randomness, the trace, what was covered, and how it fails.
+ * What all parts of one simulated run share: time, randomness, the trace, coverage and the first violation.
  */
 
 import type { Coverage } from "./coverage.ts";
@@ -9,7 +9,7 @@ import type { Schedule } from "./schedule.ts";
 import type { FaultClass, Swarm } from "./swarm.ts";
 import type { Trace } from "./trace.ts";
 
-/** Something happened that must never happen. */
+/** A violated invariant. */
 export class Violation extends Error {
   readonly invariant: string;
 
@@ -25,17 +25,17 @@ export class World {
   readonly swarm: Swarm;
   readonly trace: Trace;
   readonly coverage: Coverage;
-  /** Faults by their number that are left out. */
+  /** The numbers of the faults to skip. */
   readonly #skipped: ReadonlySet<number>;
-  /** Whether faults still happen. */
+  /** Whether faults are being injected. */
   stormy = false;
-  /** What was stopped goes on by then. */
+  /** All pauses, stalls and delays end by this time. */
   restlessUntil = 0;
-  /** Whether a promise may have something to do before the next event. */
+  /** Whether promises may need to run before the next event. */
   isTouched = false;
   readonly #streams = new Map<string, Random>();
   #faults = 0;
-  /** Rejected appends of which leaders have heard, by `machine>member`. */
+  /** The number of append rejections that leaders have received, by `machine>member`. */
   readonly rejections: Map<string, number> = new Map();
   violation: Violation | null = null;
   readonly faultLines: { readonly number: number; readonly line: string }[] = [];
@@ -64,18 +64,18 @@ export class World {
     return made;
   }
 
-  /** The rate of a class that is on while faults happen, else 0. */
+  /** The rate of an enabled class during the fault phase; otherwise 0. */
   rate(name: FaultClass): number {
     return this.stormy ? (this.swarm.faults.get(name) ?? 0) : 0;
   }
 
-  /** Whether one thing that might be hit by a class is hit: its rate is a share. */
+  /** Draws whether the class hits one operation, using its rate as a probability. */
   hits(name: FaultClass): boolean {
     const rate = this.rate(name);
     return rate > 0 && this.random(name).chance(rate);
   }
 
-  /** Does what a single fault does, unless that fault is left out. */
+  /** Numbers, records and injects one fault, unless it is skipped. */
   fault(name: FaultClass, node: string, names: string, numbers: readonly number[], inflict: () => void): void {
     this.#faults += 1;
     if (this.#skipped.has(this.#faults)) return;
@@ -98,7 +98,7 @@ export class World {
     if (!holds) throw new Violation(invariant, message());
   }
 
-  /** The run ends before its next event. */
+  /** Ends the run before its next event. */
   report(violation: Violation): void {
     this.violation ??= violation;
   }

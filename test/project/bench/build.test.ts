@@ -17,7 +17,7 @@ describe("another build to compare with", () => {
     execFileSync("git", ["-C", root, ...who, ...args], { stdio: "ignore" });
   }
 
-  /** The build writes `says` where its command line is to be. */
+  /** Commits a build that writes `says` in place of its command-line program. */
   function commit(says: string): void {
     const build = `node -e "require('fs').mkdirSync('dist');require('fs').writeFileSync('dist/main.js','${says}')"`;
     const description = { name: "other", version: "1.0.0", bin: { balsa: "dist/main.js" }, scripts: { build } };
@@ -40,7 +40,7 @@ describe("another build to compare with", () => {
 
   afterEach(() => rmSync(root, { recursive: true, force: true }));
 
-  it("is made of a revision, with the packages that are here, and touches nothing else", async () => {
+  it("is built from a revision with the installed packages, and touches nothing else", async () => {
     const { name, binary } = await buildOf("HEAD~1", { root, directory });
     expect(name).to.match(/^[0-9a-f]{7,} Say one$/);
     expect(readFileSync(binary, "utf8")).to.equal("one");
@@ -51,7 +51,7 @@ describe("another build to compare with", () => {
     ).to.have.length(1);
   });
 
-  it("has packages of its own when it wants others", async () => {
+  it("installs its own packages when its dependencies differ", async () => {
     writeFileSync(join(root, "package-lock.json"), lock.replaceAll("1.0.0", "1.0.1"));
     const { binary } = await buildOf("trunk", { root, directory });
     expect(readFileSync(binary, "utf8")).to.equal("two");
@@ -59,7 +59,7 @@ describe("another build to compare with", () => {
     expect(packages?.isSymbolicLink() ?? false).to.equal(false);
   }).timeout(60_000);
 
-  it("is taken as it is from a directory", async () => {
+  it("is used as it is from a directory", async () => {
     mkdirSync(join(root, "dist"));
     writeFileSync(join(root, "dist/main.js"), "");
     const { name, binary } = await buildOf(root, { root, directory });
@@ -67,7 +67,7 @@ describe("another build to compare with", () => {
     expect(existsSync(directory)).to.equal(false);
   });
 
-  it("is refused when a directory holds none, and when there is no such revision", async () => {
+  it("is rejected for a directory without a build, and for an unknown revision", async () => {
     const refusal = async (against: string): Promise<string> =>
       buildOf(against, { root, directory }).then(String, ({ message }: Error) => message);
     expect(await refusal(root)).to.include("is not built: run");
@@ -75,7 +75,7 @@ describe("another build to compare with", () => {
     expect(await refusal("--all")).to.include("no revision of the repository");
   });
 
-  it("says what the build said when it fails", async () => {
+  it("reports the build's output when it fails", async () => {
     writeFileSync(join(root, "package.json"), JSON.stringify({ scripts: { build: "echo it is broken; exit 3" } }));
     git("commit", "--all", "-m", "Break it");
     const refusal = await buildOf("HEAD", { root, directory }).then(String, ({ message }: Error) => message);

@@ -8,28 +8,28 @@ import { describe, it } from "mocha";
 import { run } from "../../../scripts/stage/child.ts";
 import { until } from "../../../scripts/stage/stage.ts";
 
-/** Whether it still does anything: nobody may have asked yet how it ended. */
+/** Whether the process still runs. One that has exited may not have been reaped yet. */
 function isRunning(pid: number): boolean {
   const state = spawnSync("ps", ["-o", "stat=", "-p", String(pid)], { encoding: "utf8" }).stdout.trim();
   return state !== "" && !state.startsWith("Z");
 }
 
-describe("a program that is run", () => {
-  it("gives what it says", async () => {
+describe("a child program", () => {
+  it("returns its output", async () => {
     const { stdout } = await run(process.execPath, ["-e", "process.stdout.write('é' + process.cwd())"], { cwd: "/" });
     expect(stdout).to.equal("é/");
   });
 
-  it("fails with what it says", async () => {
+  it("fails with its output", async () => {
     const failure = await run(process.execPath, ["-e", "console.error('no room'); process.exit(4)"]).catch(String);
     expect(failure).to.match(/ended with 4: no room$/);
   });
 
-  it("fails when it is not there", async () => {
+  it("fails when it does not exist", async () => {
     expect(await run("/nowhere/program", []).catch(String)).to.include("ENOENT");
   });
 
-  it("ends with the process that runs it, and so does what it has started", async () => {
+  it("ends with its parent process, and so do its own children", async () => {
     const directory = mkdtempSync(join(tmpdir(), "balsa-child-"));
     const [written, told] = [join(directory, "written"), join(directory, "told")];
     const module = JSON.stringify(new URL("../../../scripts/stage/child.js", import.meta.url).href);

@@ -3,7 +3,7 @@ import { describe, it } from "mocha";
 import { parseOptions } from "../../../scripts/bench/options.ts";
 
 describe("the bench's command line", () => {
-  it("names no other build: yardsticks", () => {
+  it("runs the standard benchmarks when no other build is named", () => {
     expect(parseOptions([])).to.equal("beside");
     expect(parseOptions(["--growth"])).to.equal("growth");
     expect(parseOptions(["--closed", "--pairs", "3"])).to.deep.equal({ closed: true, pairs: 3 });
@@ -14,7 +14,7 @@ describe("the bench's command line", () => {
     expect(parseOptions(["--against", "HEAD~3"])).to.deep.equal(options);
   });
 
-  it("says everything", () => {
+  it("accepts all options together", () => {
     const args = ["--against=../other", "--all", "--pairs", "40", "--at-least", "0.85"];
     expect(parseOptions(args)).to.deep.equal({ against: "../other", all: true, pairs: 40, atLeast: 0.85 });
   });
@@ -33,7 +33,7 @@ describe("the bench's command line", () => {
     [["--agianst", "a"], /Unknown option/],
     [["HEAD"], /Unexpected argument/],
   ] as const) {
-    it(`refuses ${JSON.stringify(args)}`, () => {
+    it(`rejects ${JSON.stringify(args)}`, () => {
       expect(() => parseOptions(args)).to.throw(why);
     });
   }

@@ -13,7 +13,7 @@ describe("the spread of a ratio", () => {
     expect(spreadOf([4, 1, 2, 3]).median).to.equal(2.5);
   });
 
-  // Of the table of the sign test, two-sided at 0.05: which ranks bound the median.
+  // The ranks that bound the median, from the table of the sign test, two-sided at 0.05.
   for (const [count, from, to] of [
     [1, 1, 1],
     [5, 1, 5],
@@ -52,7 +52,7 @@ describe("the spread of a ratio", () => {
     expect(formatSpread(spreadOf([0.9, 1, 1.126]))).to.equal("1.00 (0.90–1.13)");
   });
 
-  it("is not a number of nothing", () => {
+  it("is NaN without values", () => {
     expect(spreadOf([]).median).to.satisfy(Number.isNaN);
   });
 });

@@ -1,6 +1,7 @@
 /**
  * @module
- * The definition of linearizability, tried out: every choice of unknown operations, in every order. For tiny histories.
+ * Checks linearizability by its definition: tries every subset of unknown operations, in every order. For tiny
+ * histories.
  */
 
 import type { Action, History, Operation, Value } from "../../../scripts/history/operation.ts";
@@ -49,7 +50,7 @@ function runs(order: readonly Operation[], initial: Value): boolean {
   return true;
 }
 
-/** Undefined when the answer is another one. */
+/** The value after the action. Undefined if the recorded result does not match. */
 function after(value: Value, action: Action): Value | undefined {
   switch (action.kind) {
     case "get":

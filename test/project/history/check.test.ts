@@ -32,7 +32,7 @@ interface Case {
 const cases: readonly Case[] = [
   { name: "nothing at all", verdict: yes, operations: [] },
   { name: "a key that was never put", verdict: yes, operations: [operation(1, 2, get(null))] },
-  { name: "a value that nobody put", verdict: no, operations: [operation(1, 2, get("x"))] },
+  { name: "a value that was never put", verdict: no, operations: [operation(1, 2, get("x"))] },
   {
     name: "a read of what was overwritten before it began",
     verdict: no,
@@ -115,7 +115,7 @@ const cases: readonly Case[] = [
     operations: [operation(1, 2, put("x")), operation(3, 4, get(null))],
   },
   {
-    name: "a compareAndSet that was refused although the value was there",
+    name: "a compareAndSet that failed although the value was there",
     verdict: no,
     operations: [operation(1, 2, put("x")), operation(3, 4, compareAndSet("x", "y", false))],
   },
@@ -168,7 +168,7 @@ const cases: readonly Case[] = [
   },
 ];
 
-/** Puts at once that can be put in any order, and a read that fits none: the search has to try 2^puts of them. */
+/** Concurrent puts that fit in any order, and a read that fits none, so the search has to try 2^puts states. */
 function costly(puts: number): readonly Operation[] {
   const values = Array.from({ length: puts }, (_, at) => `v${at}`);
   const refused = values.map((value) => operation(101, 102, compareAndSet(value, "never", false)));
@@ -209,7 +209,7 @@ describe("the linearizability checker", () => {
     );
   });
 
-  it("rejects such a history when one read gives what nobody wrote, and names that read", () => {
+  it("rejects such a history when one read returns a value that was never written, and names that read", () => {
     fc.assert(
       fc.property(linearizableHistory, fc.nat(), (history, pick) => {
         const reads = history.operations.filter(({ action, to }) => action.kind === "get" && to !== never);
@@ -226,7 +226,7 @@ describe("the linearizability checker", () => {
     );
   });
 
-  it("rejects a register that one after the other has used when one read is of an older value", () => {
+  it("rejects a sequential history in which one read returns an older value", () => {
     fc.assert(
       fc.property(fc.integer({ min: 2, max: 60 }), fc.nat(), fc.nat(), (puts, pick, back) => {
         const at = 1 + (pick % (puts - 1));
@@ -245,7 +245,7 @@ describe("the linearizability checker", () => {
     );
   });
 
-  it("says undecided when its budget is too small, and which key", () => {
+  it("reports undecided when its budget is too small, and for which key", () => {
     const history = historyOf(...costly(12));
     const { verdict, undecidedKeys } = checkHistory(history, { configurationsMax: 100 });
     expect([verdict, undecidedKeys]).to.deep.equal(["undecided", ["a"]]);
@@ -258,7 +258,7 @@ describe("the linearizability checker", () => {
     expect([verdict, violation?.key]).to.deep.equal([no, "bad"]);
   });
 
-  it("takes many puts of unknown outcome that nobody has seen", () => {
+  it("handles many puts of unknown outcome that no read has seen", () => {
     const lost = Array.from({ length: 40 }, (_, at) => operation(at, never, put(`lost ${at}`)));
     const deletes = Array.from({ length: 10 }, (_, at) => operation(at, never, remove(null)));
     const known = [operation(50, 51, put("x")), operation(52, 53, get("x")), operation(54, 55, get("y"))];
@@ -267,7 +267,7 @@ describe("the linearizability checker", () => {
     expect(configurations).to.be.lessThan(10_000);
   });
 
-  it("takes a key of tens of thousands of operations, with unknown ones that stay open", () => {
+  it("handles a key with tens of thousands of operations, including unknown ones that stay open", () => {
     const operations = Array.from({ length: 20_000 }, (_, at) => [
       operation(3 * at, 3 * at + 4, put(`v${at}`)),
       ...(at % 1_000 === 0 ? [operation(3 * at, never, put(`lost ${at}`))] : []),
@@ -277,8 +277,8 @@ describe("the linearizability checker", () => {
   });
 });
 
-describe("the stretch of a history that has no order", () => {
-  it("has no order by itself, whatever surrounds it", () => {
+describe("the non-linearizable part of a history", () => {
+  it("is not linearizable by itself, whatever surrounds it", () => {
     fc.assert(
       fc.property(anyTinyHistory, (history) => {
         fc.pre(!isLinearizable(history));

@@ -26,7 +26,7 @@ function verdictOf(text: string): string {
 }
 
 describe("a Jepsen log of etcd", () => {
-  it("is read line by line: what is answered, what is refused, what is nil", () => {
+  it("is read line by line: successes, failures and nil", () => {
     const text = jepsen(
       ...["0 :invoke :read\tnil", "0 :ok :read\tnil", "1 :invoke :write\t3", "1 :ok :write\t3"],
       ...["0 :invoke :cas\t[3 4]", "1 :invoke :cas\t[9 1]", "1 :fail :cas\t[9 1]", "0 :ok :cas\t[3 4]"],
@@ -63,14 +63,14 @@ describe("a Jepsen log of etcd", () => {
     ["a read of nonsense", jepsen("0 :invoke :read\tnil", "0 :ok :read\tx"), /^line 2: "x" is neither a whole number/],
   ];
   for (const [what, text, message] of malformed) {
-    it(`is refused with its line: ${what}`, () => {
+    it(`is rejected with its line: ${what}`, () => {
       expect(() => readHistory(text)).to.throw(message);
     });
   }
 });
 
 describe("a key-value history of Porcupine", () => {
-  it("begins with empty values, and pairs what is asked with what is answered", () => {
+  it("starts with empty values, and pairs invocations with completions", () => {
     const good = kv(
       ...[
         '0, :type :invoke, :f :get, :key "7", :value nil',
@@ -83,7 +83,7 @@ describe("a key-value history of Porcupine", () => {
     expect(verdictOf(good.replace(/"a \\"b\\""\}\n$/, '""}\n'))).to.equal("not linearizable");
   });
 
-  it("is refused with its line when an end is that of another key", () => {
+  it("is rejected with its line when a completion is for another key", () => {
     const text = kv('0, :type :invoke, :f :get, :key "1", :value nil', '0, :type :ok, :f :get, :key "2", :value ""');
     expect(() => readHistory(text)).to.throw(/^line 2: process 0 ends another operation than it began on line 1/);
   });
@@ -92,7 +92,7 @@ describe("a key-value history of Porcupine", () => {
 describe("a history in JSON lines", () => {
   const put: Recorded = { process: "c1", key: "a", do: "put", value: "x", from: 1, to: 2, outcome: "ok" };
 
-  it("tells every kind of operation, in any order of lines", () => {
+  it("represents every kind of operation, in any order of lines", () => {
     const lines: readonly Recorded[] = [
       { process: "c2", key: "a", do: "get", value: "y", from: 5, to: 6, outcome: "ok", node: "n1", revision: 4 },
       {
@@ -132,19 +132,19 @@ describe("a history in JSON lines", () => {
     [JSON.stringify({ ...put, do: "delete", answer: 1 }), /^line 2: "answer" is 1; it has to be true or false/],
   ];
   for (const [line, message] of malformed) {
-    it(`is refused with its line: ${line}`, () => {
+    it(`is rejected with its line: ${line}`, () => {
       expect(() => readHistory(`${writeJsonLines([put])}${line}\n`)).to.throw(message);
     });
   }
 });
 
 describe("a history file", () => {
-  it("is refused when it begins as none that is known", () => {
+  it("is rejected when it starts in no known format", () => {
     expect(() => readHistory("once upon a time\n")).to.throw(/^line 1: this begins as no history that is known/);
     expect(() => readHistory("\n")).to.throw(/^this begins as no history/);
   });
 
-  it("of those published gets the verdict that its publisher gives", function () {
+  it("that is published gets its publisher's verdict", function () {
     if (!existsSync(published)) {
       process.stdout.write(`  no published histories at ${published}; set BALSA_CONFORMANCE\n`);
       this.skip();

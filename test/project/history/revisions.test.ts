@@ -18,7 +18,7 @@ describe("the revisions of a history", () => {
     expect(revisionBreaches([put("x", [1, 4], 2), put("y", [2, 3], 1), get("x", [2, 5], 3, 2)])).to.deep.equal([]);
   });
 
-  it("never go back from one key to another", () => {
+  it("never decrease from one key to another", () => {
     const other = { ...get("z", [5, 6], 6, 3), key: "b" };
     expect(revisionBreaches([put("x", [1, 2], 7), other])).to.deep.equal([
       "get of b by c1 on n1 is at revision 6, after 7 was answered",
@@ -31,13 +31,13 @@ describe("the revisions of a history", () => {
     ]);
   });
 
-  it("are one for each value: a write that was applied twice shows", () => {
+  it("are unique per value, which exposes a write that was applied twice", () => {
     expect(revisionBreaches([put("x", [1, 2], 7), get("x", [3, 4], 8, 8)])).to.deep.equal([
       "get of a by c1 on n1 gives the value revision 8, others 7",
     ]);
   });
 
-  it("say nothing where no answer came", () => {
+  it("are not checked for operations without a response", () => {
     const lost: Recorded = { ...common, do: "put", value: "y", from: 8, to: 9, outcome: "unknown" };
     expect(revisionBreaches([put("x", [1, 2], 7), lost])).to.deep.equal([]);
   });

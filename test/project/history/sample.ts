@@ -1,6 +1,6 @@
 /**
  * @module
- * Histories for tests: written by hand in short, drawn at random, and drawn so that they are linearizable.
+ * Histories for tests: shorthands, random histories, and random linearizable histories.
  */
 
 import fc from "fast-check";
@@ -40,7 +40,7 @@ const action: fc.Arbitrary<Action> = fc.oneof(
   fc.tuple(value, text, answer).map((parts) => compareAndSet(...parts)),
 );
 
-/** At most six operations on one key with whatever answers: some are linearizable, most are not. */
+/** At most six operations on one key with arbitrary results. Some are linearizable, most are not. */
 export const anyTinyHistory: fc.Arbitrary<History> = fc
   .array(fc.tuple(action, fc.nat(8), fc.nat(8), fc.nat(3)), { minLength: 1, maxLength: 6 })
   .map((drawn) =>
@@ -50,7 +50,7 @@ export const anyTinyHistory: fc.Arbitrary<History> = fc
 interface Drawn {
   readonly action: Action;
   readonly key: string;
-  /** Before and after the moment at which it took effect. */
+  /** The operation's extent before and after its linearization point. */
   readonly before: number;
   readonly after: number;
   readonly fate: "answered" | "lost" | "never done";
@@ -64,7 +64,10 @@ const drawn: fc.Arbitrary<Drawn> = fc.record({
   fate: fc.constantFrom("answered", "answered", "answered", "answered", "lost", "never done"),
 });
 
-/** What clients of two atomic registers see: each operation takes effect at its own moment, and answers truly. */
+/**
+ * What clients of two atomic registers see: each operation takes effect at its own instant, and returns the true
+ * result.
+ */
 export const linearizableHistory: fc.Arbitrary<History> = fc
   .array(drawn, { minLength: 1, maxLength: 80 })
   .map((operations) => {
@@ -87,7 +90,7 @@ function unanswered(asked: Action): Action {
   return asked.kind === "compareAndSet" ? { ...asked, applied: null } : asked;
 }
 
-/** With its true answer, and the value after it. */
+/** Returns the action with its true result, and the value after it. */
 function run(asked: Action, held: Value): readonly [Action, Value] {
   switch (asked.kind) {
     case "get":

@@ -1,7 +1,7 @@
 /**
  * @module
- * The tests that docs/testing.md shows, run as it says: in a project with the packed package and the test runner of the
- * registry. `npm run examples` runs them, and so does `.ci/run`; `npm test` does not, since they need the registry.
+ * Runs the tests of docs/testing.md as the page describes: in a project with the packed package and a test runner from
+ * the registry. `npm run examples` and `.ci/run` run them. `npm test` does not, since they need the registry.
  */
 
 import { execFile } from "node:child_process";
@@ -13,17 +13,17 @@ import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 
 const root = fileURLToPath(new URL("../../../../", import.meta.url));
-/** For all that is fetched. What has not come by then is skipped. */
+/** The time limit for all downloads. What has not arrived by then is skipped. */
 const fetchMsMax = 180_000;
 const runMsMax = 120_000;
-/** How npm calls it when a registry does not answer, or does not give what is asked for. */
+/** npm's errors for a registry that does not respond, or lacks the requested package. */
 const notFetched =
   /code (?:E[45]\d\d|ENOTFOUND|EAI_AGAIN|ECONN\w+|E\w*TIMEDOUT|ERR_SOCKET_TIMEOUT|ENOTCACHED|ENETUNREACH)/;
 
 interface Outcome {
   readonly code: unknown;
   readonly output: string;
-  /** Whether it was ended because its time was up. The code does not tell: npm catches the signal and exits with 1. */
+  /** Whether it was killed on timeout. The exit code does not show that: npm catches the signal and exits with 1. */
   readonly isLate: boolean;
 }
 
@@ -70,7 +70,7 @@ describe("the examples of docs/testing.md", () => {
     await rm(directory, { recursive: true, force: true });
   });
 
-  /** Why it could not be fetched; undefined when it is installed. Throws when npm fails by anything else. */
+  /** Returns why the download failed, or undefined once installed. Throws when npm fails for another reason. */
   async function install(command: string): Promise<string | undefined> {
     const left = Math.round(fetchUntil - performance.now());
     const late = `${command}: not done within the ${fetchMsMax / 1_000} s for all runners`;

@@ -18,7 +18,7 @@ function packedFiles(): readonly string[] {
   const answer: unknown = JSON.parse(
     execFileSync("npm", args, { cwd: root, encoding: "utf8", shell: process.platform === "win32" }),
   );
-  // npm 12 answers with an object by package name, older ones with an array.
+  // npm 12 prints an object keyed by package name; older versions print an array.
   const [packed] = Object.values(answer as object) as { readonly files: readonly PackedFile[] }[];
   return (packed?.files ?? []).map(({ path }) => path).sort();
 }
@@ -39,7 +39,7 @@ function importsOf(path: string): readonly string[] {
   });
 }
 
-/** These files, and what they import at any remove. */
+/** These files and their transitive imports. */
 function withImports(entries: readonly string[]): readonly string[] {
   const found = new Set(entries);
   for (const path of found) for (const target of importsOf(path)) found.add(target);
@@ -54,7 +54,7 @@ interface Manifest {
   readonly exports: Readonly<Record<string, unknown>>;
 }
 
-/** Every file that package.json leads to. */
+/** Every file that package.json refers to. */
 function filesNamed(): readonly string[] {
   const manifest = JSON.parse(readFileSync(posix.join(root, "package.json"), "utf8")) as Manifest;
   const { bin, main, types, typesVersions, exports } = manifest;
@@ -71,7 +71,7 @@ describe("the package", () => {
     packed = packedFiles();
   });
 
-  it("holds the code, the types that users see, the pages and the deployment files: nothing else", () => {
+  it("contains only the code, the public types, the docs and the deployment files", () => {
     const code = readdirSync(posix.join(root, "src")).map((folder) => `dist/src/${folder}/*.js`);
     const kinds = [
       ...code,
@@ -83,7 +83,7 @@ describe("the package", () => {
     expect([...new Set(packed.map(kindOf))]).to.have.members(kinds);
   });
 
-  it("holds each file that package.json names, and all that they and the other programs import", () => {
+  it("contains each file that package.json names, and all that they and the other programs import", () => {
     const programs = packed.filter((path) => path.endsWith(".js"));
     const needed = withImports([...filesNamed(), ...programs]);
     expect(needed).to.include("dist/src/client/index.d.ts");

@@ -6,14 +6,14 @@ import { leavesMajority, partitionsOf } from "../../../scripts/prove/faults/part
 import { PeerNetwork } from "../../../scripts/prove/faults/peer-network.ts";
 import { encodeBehind } from "../../../src/base/cbor/codec.ts";
 
-/** As much of a hello as the network reads. */
+/** The part of a handshake that the network reads. */
 function helloOf(from: string): Uint8Array {
   const frame = encodeBehind(4, ["balsa-peer", 1, "cluster", from, "n2"]);
   new DataView(frame.buffer).setUint32(0, frame.byteLength - 4);
   return frame;
 }
 
-/** A node that answers every byte with the same byte. */
+/** A node that echoes every byte. */
 class Echo {
   readonly server: Server;
   heard = "";
@@ -84,7 +84,7 @@ describe("the network between nodes", () => {
     return { socket, read: () => text, hear };
   }
 
-  it("passes everything on, once, whatever is cut for others meanwhile", async () => {
+  it("forwards everything once, whatever is cut for other nodes meanwhile", async () => {
     const { socket, hear } = dial("n1");
     await hear("n1");
     network.cut([{ from: "n3", to: "n2" }]);
@@ -94,7 +94,7 @@ describe("the network between nodes", () => {
     expect(echo.heard).to.equal(`${Buffer.from(helloOf("n1")).toString("latin1")}hello, once`);
   });
 
-  it("holds what is cut, in that direction alone, and delivers it when it resumes", async () => {
+  it("holds traffic on a cut link, in that direction only, and delivers it when the link resumes", async () => {
     const cut = dial("n1");
     const other = dial("n3");
     await Promise.all([cut.hear("n1"), other.hear("n3")]);
@@ -107,7 +107,7 @@ describe("the network between nodes", () => {
     await cut.hear("late");
   });
 
-  it("connects nobody across a cut until it heals", async () => {
+  it("makes no connection across a cut until it heals", async () => {
     network.cut([{ from: "n1", to: "n2" }]);
     const cut = dial("n1");
     const other = dial("n3");
@@ -128,7 +128,7 @@ describe("the network between nodes", () => {
     await other.hear("still here");
   });
 
-  it("closes a connection that says no hello", async () => {
+  it("closes a connection that sends no handshake", async () => {
     const socket = connect(port, "127.0.0.1").on("error", () => undefined);
     dialers.push(socket);
     socket.resume().write(Buffer.from([0, 0, 0, 1, 0xff]));
@@ -144,7 +144,7 @@ describe("partitions", () => {
     return item;
   };
 
-  it("have eight shapes, of which all leave a majority but a chain of five and silence", () => {
+  it("have eight shapes, all of which leave a majority except a chain of five and silence", () => {
     for (const ids of [
       ["n1", "n2", "n3"],
       ["n1", "n2", "n3", "n4", "n5"],
@@ -153,17 +153,17 @@ describe("partitions", () => {
       expect(new Set(partitions.map(({ name }) => name))).to.have.property("size", 8);
       const without = partitions.filter(({ cut }) => !leavesMajority(ids, cut)).map(({ name }) => name);
       const chain = ids.length === 5 ? ["all in a chain"] : [];
-      expect(without).to.deep.equal([...chain, "nobody hears anybody"]);
+      expect(without).to.deep.equal([...chain, "all links cut"]);
     }
   });
 
   it("cut off the leader in one direction or in both", () => {
     const shapes = new Map(partitionsOf(["n1", "n2", "n3"], "n2", first).map(({ name, cut }) => [name, cut]));
-    expect(shapes.get("leader is not heard")).to.deep.equal([
+    expect(shapes.get("leader cannot send")).to.deep.equal([
       { from: "n2", to: "n1" },
       { from: "n2", to: "n3" },
     ]);
-    expect(shapes.get("leader does not hear")).to.deep.equal([
+    expect(shapes.get("leader cannot receive")).to.deep.equal([
       { from: "n1", to: "n2" },
       { from: "n3", to: "n2" },
     ]);

@@ -11,7 +11,7 @@ function put(from: number, to: number, outcome: Recorded["outcome"] = "ok"): Rec
 }
 
 describe("the time until writes are acknowledged again", () => {
-  it("counts from the beginning of a fault that leaves a majority, and from the end of another", () => {
+  it("counts from the start of a fault that leaves a majority, and from the end of any other", () => {
     const recorded = [put(900, 1_010), put(1_100, 1_200, "unknown"), put(1_500, 2_100), put(6_710, 6_800)];
     expect(resumptionsOf(recorded, [cut, killed])).to.deep.equal([
       { fault: cut, ms: 1_100, isCutShort: false },
@@ -19,7 +19,7 @@ describe("the time until writes are acknowledged again", () => {
     ]);
   });
 
-  it("leaves out what the next fault has cost", () => {
+  it("excludes the downtime caused by the next fault", () => {
     expect(resumptionsOf([put(6_710, 6_800)], [cut, killed])).to.deep.equal([
       { fault: cut, ms: 1_400, isCutShort: true },
       { fault: killed, ms: 100, isCutShort: false },

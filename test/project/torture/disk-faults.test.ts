@@ -7,7 +7,7 @@ import { after, before, describe, it } from "mocha";
 import { buildDiskFaults } from "../../../scripts/torture/abilities.ts";
 import { DiskFaults, type Faults } from "../../../scripts/torture/disk-faults.ts";
 
-/** Writes and syncs a file three times, and prints what came of it. */
+/** Writes and syncs a file three times, and prints the results. */
 const program = `
   const fs = require("node:fs");
   const file = fs.openSync(process.argv[1], "w");
@@ -44,7 +44,7 @@ describe("disk faults", () => {
     return execFileSync(command, args, { encoding: "utf8" }).trim();
   }
 
-  it("fail as often as they are told, writes and syncs each by themselves", () => {
+  it("fail the configured number of times, separately for writes and syncs", () => {
     expect(outcomesWith({})).to.equal("done done done done done done");
     expect(outcomesWith({ writes: 1 })).to.equal("EIO done done done done done");
     expect(outcomesWith({ syncs: 2 })).to.equal("done done done EIO EIO done");

@@ -45,7 +45,7 @@ describe("damages to the files of a directory", () => {
     expect(kinds).to.have.members(["identity.json", "log/#.segment", "state/CURRENT"]);
   });
 
-  it("remove as many folders as they are told", () => {
+  it("remove the configured number of folders", () => {
     expect(removeFolders(2, directory, random, turns).split(", ")).to.have.members(["log", "state"]);
     expect(readdirSync(directory)).to.deep.equal(["identity.json"]);
   });

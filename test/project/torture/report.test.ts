@@ -12,18 +12,18 @@ function outcomeOf(name: string, changes: Partial<Outcome> = {}): Outcome {
 }
 
 describe("the report of damages", () => {
-  it("calls a lost write a fault, unless nobody could know of it", () => {
+  it("counts a lost write as a fault, unless no node could know of it", () => {
     expect(faultOf(outcomeOf("a folder missing", { lost: 1 }))).to.match(/^1 of 10 acknowledged writes lost/);
-    expect(faultOf(outcomeOf("an older copy, and nobody who runs knows more", { lost: 1 }))).to.equal(null);
+    expect(faultOf(outcomeOf("an older copy, and no running node knows more", { lost: 1 }))).to.equal(null);
   });
 
-  it("wants a node that cannot help itself to say what to do", () => {
+  it("requires a node that cannot recover by itself to say what to do", () => {
     const said = (words: string): string | null => faultOf(outcomeOf("a file missing", { said: words }));
     expect(said("balsa: it is broken")).to.match(/without saying what to do/);
     expect(said("balsa: start the node with --join URL of a member")).to.equal(null);
   });
 
-  it("takes warnings for notice, but no slow requests", () => {
+  it("counts warnings as noticing the damage, but not slow requests", () => {
     const isNotice = (line: string): boolean => isNoticed(outcomeOf("a file missing", { lines: [line] }));
     expect(isNotice('{"level":"warn","message":"the state is rebuilt"}')).to.equal(true);
     expect(isNotice('{"level":"warn","message":"PUT was answered","totalMs":1200}')).to.equal(false);

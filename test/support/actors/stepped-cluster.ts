@@ -1,7 +1,7 @@
 /**
  * @module
- * Several stepped nodes and the network between them: messages are encoded, parsed as from a stranger, and
- * delivered in order, unless the link is cut.
+ * Several stepped nodes and their network. Messages are encoded, parsed as untrusted input, and delivered in order
+ * unless the link is cut.
  */
 
 import type { RaftConfig } from "../../../src/actors/protocol/config.ts";
@@ -17,9 +17,9 @@ export const tickMs = 100;
 const stepsMax = 10_000;
 
 export class SteppedCluster {
-  /** By id; one on another directory than the first of its id has that behind it. */
+  /** Keyed by id. A node on another directory than the first of its id has that directory as a suffix. */
   readonly nodes: Map<string, SteppedNode> = new Map();
-  /** What arrives comes again, behind what was on its way with it. */
+  /** If set, each message is delivered again, after the messages that were in flight with it. */
   repeatsFrames = false;
   readonly #disks = new Map<string, Disk>();
   readonly #down = new Set<string>();
@@ -31,8 +31,8 @@ export class SteppedCluster {
   }
 
   /**
-   * A node alone, which begins a cluster when its disk is new, or waits to be taken in. With a `directory` it has a disk of
-   * its own under an id that another node may have: what is sent to that id then reaches both.
+   * Starts a node, which bootstraps a cluster on a new disk or waits to be added. With a `directory` it has its own
+   * disk under an id that another node may have. Messages to that id then reach both.
    */
   async start(id: string, bootstrap: boolean, directory = ""): Promise<SteppedNode> {
     const name = id + directory;
@@ -50,13 +50,13 @@ export class SteppedCluster {
     this.nodes.delete(id);
   }
 
-  /** Cuts all links of a node, or mends them. */
+  /** Cuts or restores all links of a node. */
   setDown(id: string, down: boolean): void {
     if (down) this.#down.add(id);
     else this.#down.delete(id);
   }
 
-  /** Stops a process, as SIGSTOP does: what comes for it waits, and its clock goes on. False lets it go on. */
+  /** Suspends a process like SIGSTOP: its messages queue up, and its clock keeps running. False resumes it. */
   setPaused(id: string, paused: boolean): void {
     if (paused) this.#paused.add(id);
     else this.#paused.delete(id);

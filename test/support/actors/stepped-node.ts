@@ -1,7 +1,7 @@
 /**
  * @module
- * A whole node without threads, sockets or time: the four actors' own turns, over edges that are arrays and a
- * disk that is memory. What crosses an edge is encoded and decoded, as between threads.
+ * A complete node without threads, sockets or real time: the step functions of the four actors, with arrays as channels
+ * and an in-memory disk. Messages on a channel are encoded and decoded, as between threads.
  */
 
 import { crc32 } from "node:zlib";
@@ -35,9 +35,9 @@ const endless = Number.POSITIVE_INFINITY;
 /** A message between two nodes, in flight. */
 export interface InFlight {
   readonly from: string;
-  /** Of the sender's data directory. */
+  /** The incarnation of the sender's data directory. */
   readonly incarnation: string;
-  /** Of the sender's release. */
+  /** The highest cluster version that the sender supports. */
   readonly levelMax: number;
   readonly to: string;
   readonly message: PeerMessage;
@@ -51,7 +51,7 @@ export interface Disk {
 export class SteppedNode {
   readonly id: string;
   readonly incarnation: string;
-  /** What this node has sent and the network has not taken. */
+  /** Messages that this node has sent and the network has not picked up. */
   readonly sent: InFlight[] = [];
   /** By request id. */
   readonly answers: Map<number, Outcome> = new Map();
@@ -128,7 +128,7 @@ export class SteppedNode {
     return this.#raft.shown?.role ?? "follower";
   }
 
-  /** As it has applied them. */
+  /** The applied configuration. */
   get members(): Configuration {
     return this.#raft.shown?.configuration ?? emptyConfiguration;
   }
@@ -137,7 +137,7 @@ export class SteppedNode {
     return this.#store.meta;
   }
 
-  /** Cluster time by which its store ends leases, while it leads. */
+  /** The cluster time by which its store expires leases, while it leads. */
   get timeTold(): number {
     return this.#store.expiry.now;
   }
@@ -151,7 +151,7 @@ export class SteppedNode {
     return this.#ingress.node.alarms;
   }
 
-  /** Whose disks are short of space, as `/status` shows it. */
+  /** The members that are low on disk space, as in `/status`. */
   get space(): SpaceChanged {
     return this.#ingress.node.space;
   }
@@ -166,12 +166,12 @@ export class SteppedNode {
     this.#mailboxes.raft.push({ kind: "stallChanged", isStalled });
   }
 
-  /** Its disk has that much room from now on. */
+  /** Sets the free space that its disk reports from now on. */
   haveRoom(room: Room): void {
     this.#mailboxes.raft.push({ kind: "fromStore", message: { kind: "roomChanged", room } });
   }
 
-  /** What no command does: from now on the record of a key here has another value, and a checksum that fits it. */
+  /** Changes a key's value on this node only, with a matching checksum. No command can do that. */
   alter(key: string, value: string): void {
     const [name, bytes] = [new TextEncoder().encode(key), new TextEncoder().encode(value)];
     const { record } = this.#view.read(name);
@@ -180,7 +180,7 @@ export class SteppedNode {
     void this.#storage.write([{ key: currentKey(name), value: row }]);
   }
 
-  /** Gives the id under which the answer will stand in `answers`. */
+  /** Submits a request. Returns the id under which its response will be recorded. */
   ask(request: IngressRequest): number {
     const requestId = ++this.#lastRequestId;
     this.#mailboxes.ingress.push({
@@ -215,7 +215,7 @@ export class SteppedNode {
     else raft.push({ kind: "serviceFromPeer", from, incarnation, message: message.message });
   }
 
-  /** A turn of each actor that has something to do. False when none has. */
+  /** Runs one step of each actor that has input. Returns false if none has. */
   async step(): Promise<boolean> {
     const { raft, log, ingress } = this.#mailboxes;
     const store = this.isStoreHung ? [] : this.#mailboxes.store;

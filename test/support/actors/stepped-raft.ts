@@ -1,7 +1,7 @@
 /**
  * @module
- * One raft actor with its log actor on a disk that is memory; store, ingress and peers are the test. It starts at a
- * snapshot, in term 1, as one of three voters.
+ * One raft actor with its log actor on an in-memory disk. The test acts as store, ingress and peers. The node starts
+ * from a snapshot, in term 1, as one of three voters.
  */
 
 import { createLogActor, type LogActor, type LogInput, logActorOptions } from "../../../src/actors/log/log-actor.ts";
@@ -30,15 +30,15 @@ export function snapshotAt(lastIncludedIndex: number): SnapshotMetadata {
 export class SteppedRaft {
   readonly state: RaftActorState;
   readonly files: MemoryLogFiles;
-  /** All that was said so far. */
+  /** All messages sent so far. */
   readonly toStore: RaftToStore[] = [];
   readonly toPeers: Message[] = [];
   readonly serviceToPeers: RaftActorEffects["serviceToPeers"] = [];
-  /** A frame a turn that had something to say. */
+  /** One frame for each step that sent messages. */
   readonly toIngress: (readonly RaftToIngress[])[] = [];
   readonly sendSnapshots: SendSnapshot[] = [];
   deferralsBegun = 0;
-  /** As the board shows them. */
+  /** The values that raft reads from the shared counters. */
   appliedIndex = 0;
   stateAwaited = false;
   applySteps = 0;
@@ -59,7 +59,7 @@ export class SteppedRaft {
   #nowMs = 0;
 
   private constructor(files: MemoryLogFiles, storage: SegmentLog, log: LogActor, config: Partial<RaftConfig>) {
-    // Its directory has the name that `memberOf` gives it.
+    // The incarnation matches the one from `memberOf`.
     const identity = { nodeId: "n1", clusterId: "stepped", incarnation: "n1" };
     this.state = createRaftActor({ ...configOf("n1", false), identity, ...config });
     this.files = files;
@@ -95,7 +95,7 @@ export class SteppedRaft {
     return this.turn({ kind: "fromPeer", message, entries: undefined, incarnation: "", levelMax });
   }
 
-  /** One turn of those inputs, then as many as the log's answers need. */
+  /** Runs one step with these inputs, then as many as the log's responses need. */
   async turn(...inputs: readonly RaftActorInput[]): Promise<void> {
     let waiting = inputs;
     while (waiting.length > 0) {
@@ -123,7 +123,7 @@ export class SteppedRaft {
     }
   }
 
-  /** Lets time pass until something of that kind is said, and gives what is said of it from then on. */
+  /** Advances time until a message of this kind is sent, and returns it. */
   async untilSays<Kind extends Message["kind"]>(kind: Kind): Promise<Extract<Message, { kind: Kind }>> {
     this.toPeers.length = 0;
     for (let tick = 0; tick < 50; tick += 1) {

@@ -1,6 +1,6 @@
 /**
  * @module
- * Three stepped nodes that have become one cluster, and what is asked of them.
+ * A cluster of three stepped nodes, and requests for it.
  */
 
 import { expect } from "chai";
@@ -21,7 +21,7 @@ export function put(key: string, value: string): IngressRequest {
 
 export const read: IngressRequest = { kind: "read", stale: false, minRevision: 0, redirect: false };
 
-/** Asks for the membership of a node on that directory, as it does itself when it starts. */
+/** The join request that a node on this directory sends at startup. */
 export function joining(id: string, directory = ""): IngressRequest {
   const port = Number.parseInt(id.slice(1), 10);
   const [httpAddr, raftAddr] = [`127.0.0.1:${8090 + port}`, `127.0.0.1:${9090 + port}`];
@@ -35,7 +35,7 @@ export function joining(id: string, directory = ""): IngressRequest {
   };
 }
 
-/** The outcome, once there is one. */
+/** Submits the request, and waits for its outcome. */
 export async function answered(cluster: SteppedCluster, node: SteppedNode, request: IngressRequest): Promise<unknown> {
   const requestId = node.ask(request);
   await cluster.until(`answer to ${request.kind}`, () => node.answers.has(requestId));

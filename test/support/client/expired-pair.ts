@@ -1,6 +1,6 @@
 /**
  * @module
- * A certificate that has expired, and is its own authority.
+ * An expired, self-signed CA certificate.
  */
 
 import { KeyObject, webcrypto } from "node:crypto";

@@ -1,6 +1,6 @@
 /**
  * @module
- * An HTTP server on loopback, with TLS if wanted, that answers as a test tells it, and keeps what it was asked.
+ * An HTTP server on loopback, optionally with TLS, that responds as a test tells it and records its requests.
  */
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
@@ -9,15 +9,15 @@ import { type PeerCertificate, TLSSocket } from "node:tls";
 
 export interface Asked {
   readonly method: string;
-  /** As it came over the wire. */
+  /** The request target, as received. */
   readonly path: string;
   readonly headers: IncomingMessage["headers"];
   readonly body: Uint8Array;
-  /** Of the client's certificate, if the node asked for one and trusts it. */
+  /** The name in the client's certificate, if the node requested one and trusts it. */
   readonly client: string | undefined;
 }
 
-/** PEM. With `ca`, clients are asked for a certificate that this has signed. */
+/** PEM. With `ca`, the node requests a client certificate signed by it. */
 export interface FakeTls {
   readonly cert: string;
   readonly key: string;
@@ -53,14 +53,14 @@ export async function startFakeNode(respond: Respond, tls?: FakeTls): Promise<Fa
   return { endpoint: `${scheme}://127.0.0.1:${port}`, asked, close: () => close(server) };
 }
 
-/** A resumed session counts as authorized also when its client had no certificate: only a name says that there is one. */
+/** A resumed session counts as authorized even without a client certificate. Only a name shows that there is one. */
 function clientOf({ socket }: IncomingMessage): string | undefined {
   if (!(socket instanceof TLSSocket) || !socket.authorized) return undefined;
   const { subject }: Partial<PeerCertificate> = socket.getPeerCertificate();
   return subject === undefined ? undefined : String(subject.CN);
 }
 
-/** An endpoint at which certainly nobody listens: its port was free a moment ago. */
+/** An endpoint without a listener: its port was free a moment ago. */
 export async function unusedEndpoint(): Promise<string> {
   const server = createServer();
   const port = await listen(server);

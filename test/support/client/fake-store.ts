@@ -1,7 +1,7 @@
 /**
  * @module
- * As much of a store as locks and elections need, in memory and behind one fake node: keys with leases, listings of
- * keys, watches of deletes.
+ * A minimal in-memory store behind one fake node, enough for locks and elections: keys with leases, key listings, and
+ * watches of deletes.
  */
 
 import type { ServerResponse } from "node:http";
@@ -17,9 +17,9 @@ export interface Stored {
 export class FakeStore {
   readonly keys: Map<string, Stored> = new Map();
   readonly leases: Set<string> = new Set();
-  /** What has been watched, in order. */
+  /** The watched keys, in order. */
   readonly watched: string[] = [];
-  /** Keep-alives are answered with 503 while it is true. */
+  /** While true, keep-alives get 503. */
   deaf = false;
   #revision = 1;
   #granted = 0;
@@ -30,14 +30,14 @@ export class FakeStore {
     return await startFakeNode((asked, response) => this.#respond(asked, response));
   }
 
-  /** As a command that ends the lease would. */
+  /** Revokes a lease and deletes its keys. */
   endLease(id: string): void {
     this.leases.delete(id);
     this.#revision += 1;
     for (const [key, { lease }] of this.keys) if (lease === id) this.#delete(key);
   }
 
-  /** As an operator would, who cares for no lease. */
+  /** Deletes a key regardless of its lease, as an operator would. */
   deleteKey(key: string): void {
     this.#revision += 1;
     this.#delete(key);

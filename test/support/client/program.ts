@@ -6,7 +6,7 @@
 import { type ChildProcessWithoutNullStreams } from "node:child_process";
 import { Child, type ChildExit } from "../../../scripts/stage/child.ts";
 
-/** A program that a failed test leaves behind is ended then. */
+/** The time after which a program left by a failed test is killed. */
 const endMsMax = 30_000;
 
 export interface Program {

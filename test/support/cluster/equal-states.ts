@@ -1,6 +1,6 @@
 /**
  * @module
- * The same log makes the same state on every node: their hashes, once all have applied the same.
+ * Checks that the same log produces the same state on every node, by comparing state hashes at the same applied index.
  */
 
 import { expect } from "chai";
@@ -14,13 +14,16 @@ interface Stand {
   readonly storage: { readonly stateHash: number };
 }
 
-/** Nobody may write meanwhile. Rejects when the nodes have not applied the same in time, or when it made them differ. */
+/**
+ * Needs a cluster without concurrent writes. Rejects if the nodes do not reach the same index in time, or if their
+ * states differ.
+ */
 export async function expectEqualStates(urls: readonly string[]): Promise<void> {
   const stands = await until("all nodes have applied the same", async () => {
     const before = await standsOf(urls);
     const after = await standsOf(urls);
     const indices = new Set([...before, ...after].flatMap((stand) => [stand?.appliedIndex, stand?.commitIndex]));
-    // Read twice: what a node shows while it applies belongs to two indices.
+    // Read twice, because a status taken during an apply mixes two indices.
     return indices.size === 1 ? after.filter((stand) => stand !== null) : undefined;
   });
   expect(stands).to.have.length(urls.length);

@@ -1,6 +1,6 @@
 /**
  * @module
- * What the client does over fetch, the same in Node and in a browser: it imports types and the client alone.
+ * A client scenario over fetch, the same in Node and in a browser. It imports only types and the client.
  */
 
 import type { StoreClient } from "../../../src/client/store-client.ts";

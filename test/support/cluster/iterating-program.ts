@@ -3,7 +3,7 @@ import { Crew } from "../../../src/actors/runtime/threads.ts";
 import { Keepers } from "../../../src/cluster/host/level-handles.ts";
 import { untilTrue } from "../until.ts";
 
-// Ends four threads that make iterators, in the way that is named, and then closes their database.
+// Terminates four threads that create iterators, in the way given as an argument, and then closes their database.
 const [way, path = ""] = process.argv.slice(2);
 const keepers = new Keepers();
 await keepers.keep(path);

@@ -2,7 +2,7 @@ import { setImmediate } from "node:timers/promises";
 import { runActor } from "../../../src/actors/runtime/entry.ts";
 import { openStateDatabase } from "../../../src/storage/state/level-state-storage.ts";
 
-// Spends its time making iterators. It says that it listens once it does.
+// Creates iterators in a loop. It reports that it is listening once the loop runs.
 runActor<string>(async (context) => {
   const { config: path, supervisor } = context;
   await supervisor.keep(path);

@@ -1,6 +1,6 @@
 /**
  * @module
- * Real nodes as real processes, as a user starts them: on loopback, in temporary directories, ended by pid.
+ * Real nodes as processes, started as a user would: on loopback, in temporary directories, and stopped by pid.
  */
 
 import { type ChildProcess } from "node:child_process";
@@ -36,7 +36,7 @@ export class NodeProcess {
     return `http://${this.addresses.http}`;
   }
 
-  /** Resolves with its `ready` line; rejects, with what it said, when it ends before. */
+  /** Resolves with the `ready` line. Rejects with the output if the process exits first. */
   async start(...how: readonly string[]): Promise<string> {
     const { id, http, raft, data } = this.addresses;
     const options = ["serve", "--id", id, "--http", http, "--raft", raft, "--data", data];
@@ -55,7 +55,7 @@ export class NodeProcess {
     });
   }
 
-  /** Ends it and waits until it is gone; gives its exit code, null when the signal ended it. */
+  /** Signals the process and waits for its exit. Returns the exit code, or null if the signal killed it. */
   async end(signal: "SIGKILL" | "SIGTERM"): Promise<number | null> {
     const child = this.#child;
     this.#child = null;
@@ -90,7 +90,7 @@ export class ProcessCluster {
     return new ProcessCluster(nodes, directory);
   }
 
-  /** The first begins a cluster, the others join it, all at once. */
+  /** The first node bootstraps a cluster, and the others join it concurrently. */
   async start(): Promise<void> {
     const [first, ...others] = this.nodes;
     if (first === undefined) return;
@@ -98,7 +98,7 @@ export class ProcessCluster {
     await Promise.all(others.map((node) => node.start("--join", first.url)));
   }
 
-  /** The node that leads, as soon as one of those that answer knows it. */
+  /** Resolves with the leader as soon as a responding node knows it. */
   async leader(): Promise<NodeProcess> {
     return await eventually("a leader that others know", async () => {
       for (const node of this.nodes) {
@@ -120,7 +120,7 @@ export class ProcessCluster {
   }
 }
 
-/** Asks until there is an answer; the time limit of the test is the limit. */
+/** Polls until there is a result. Only the test's timeout limits the wait. */
 export async function eventually<T>(what: string, ask: () => Promise<T | undefined>): Promise<T> {
   return await until(what, ask, Number.POSITIVE_INFINITY);
 }

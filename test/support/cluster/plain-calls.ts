@@ -1,6 +1,6 @@
 /**
  * @module
- * Calls to nodes as one without TLS and tokens makes them.
+ * Calls to nodes, as made by a node without TLS or tokens.
  */
 
 import { NodeCalls } from "../../../src/cluster/join/node-calls.ts";

@@ -16,7 +16,7 @@ export function programOf(lines: string): readonly string[] {
 export interface Outcome {
   /** Null if the process did not end by itself. */
   readonly code: unknown;
-  /** All that it said. */
+  /** Everything that it printed. */
   readonly output: string;
 }
 

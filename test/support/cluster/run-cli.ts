@@ -19,9 +19,9 @@ export interface CliOptions {
   readonly env?: Readonly<Record<string, string>>;
   /** What the binary reads from stdin; nothing by default. */
   readonly stdin?: Uint8Array;
-  /** Sends it SIGINT once it has printed so much. */
+  /** Sends SIGINT once the binary has printed this many bytes. */
   readonly interruptAfterBytes?: number;
-  /** Called at each piece of output, with all that came on stdout so far. */
+  /** Called for each chunk of output, with all of stdout so far. */
   readonly onOutput?: (stdout: string) => void;
   /** Sends it SIGINT once its stderr matches. */
   readonly interruptAfterErrors?: RegExp;

@@ -22,13 +22,13 @@ export class SmallDisk {
     this.#other = join(path, "of-another-program");
   }
 
-  /** Another program takes all but so much. */
+  /** Fills the disk up to `mebibytes` of free space, as another program would. */
   leave(mebibytes: number): void {
     const { bavail, bsize } = statfsSync(this.path);
     writeFileSync(this.#other, new Uint8Array(Math.max(0, bavail * bsize - mebibytes * mebibyte)));
   }
 
-  /** Another program takes the very last byte. */
+  /** Fills the disk completely. */
   fill(): void {
     const page = new Uint8Array(4096);
     try {
@@ -38,18 +38,18 @@ export class SmallDisk {
     }
   }
 
-  /** The other program removes its file. */
+  /** Removes the filler file. */
   free(): void {
     rmSync(this.#other, { force: true });
   }
 
-  /** Only once nothing uses it any more. */
+  /** Call this only when nothing uses the disk any more. */
   unmount(): void {
     execFileSync("umount", [this.path], { stdio: "pipe" });
   }
 }
 
-/** Why there can be no small disks here; undefined when there can. */
+/** The reason why small disks are unavailable here; undefined if they are available. */
 export function whyNoSmallDisk(): string | undefined {
   const path = mkdtempSync(join(tmpdir(), "balsa-disk-"));
   try {

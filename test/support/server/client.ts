@@ -1,6 +1,6 @@
 /**
  * @module
- * Clients for tests: one that speaks HTTP, and one that sends bytes as they are.
+ * Test clients: one for HTTP, and one that sends raw bytes.
  */
 
 import type { IncomingHttpHeaders } from "node:http";
@@ -44,7 +44,7 @@ export function problemOf(reply: Reply): { code: string; outcome: string; status
   return JSON.parse(reply.body.toString());
 }
 
-/** Sends bytes and gives everything that comes back until the other side closes. */
+/** Sends bytes, and returns everything received until the peer closes. */
 export function exchangeRaw(port: number, bytes: string | Uint8Array): Promise<string> {
   return new Promise((resolve, reject) => {
     const received: Buffer[] = [];
@@ -58,7 +58,10 @@ export function exchangeRaw(port: number, bytes: string | Uint8Array): Promise<s
   });
 }
 
-/** A connection that stays open; `until` resolves with all that was received once it holds `text` so many times. */
+/**
+ * A connection that stays open. `until` resolves with everything received once that contains `text` the given number of
+ * times.
+ */
 export class RawConnection {
   readonly socket: Socket;
   readonly #carrier: Socket;
@@ -74,7 +77,7 @@ export class RawConnection {
     this.socket.on("error", () => undefined);
   }
 
-  /** Ends it as a client that is killed does. */
+  /** Resets the connection, like a killed client. */
   reset(): void {
     this.#carrier.resetAndDestroy();
   }

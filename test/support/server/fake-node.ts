@@ -1,7 +1,7 @@
 /**
  * @module
- * The ingress actor on a real port, with raft and store played by the test: real edges, real frames, and a state
- * in memory that proposals are applied to at once unless the test says otherwise.
+ * The ingress actor on a real port, with a mock raft and store. Channels and frames are real. Proposals are applied to
+ * an in-memory state at once, unless the test intercepts them.
  */
 
 import { MessageChannel, type MessagePort } from "node:worker_threads";
@@ -82,17 +82,17 @@ const threeVoters: Configuration = {
 export class FakeNode {
   readonly view: MemoryView = new MemoryView();
   readonly board: Board = new Board(createBoardMemory());
-  /** What ingress asked of raft, in order. */
+  /** The messages from ingress to raft, in order. */
   readonly asked: IngressToRaft[] = [];
   readonly failures: unknown[] = [];
-  /** Lines for the operator. */
+  /** The log lines. */
   readonly logged: { readonly level: string; readonly message: string; readonly fields: LogFields }[] = [];
   configuration: Configuration = threeVoters;
   leaderId: string | null = "n1";
   term = 1;
-  /** Members that the leader does not hear; learners among them are never promoted. */
+  /** Members that the leader cannot reach. Learners among them are never promoted. */
   readonly unreached: Set<string> = new Set();
-  /** Replaces what raft does with a message; true when it was dealt with. */
+  /** Intercepts a message to raft. Returns true if it handled the message. */
   onMessage: (message: IngressToRaft) => boolean = () => false;
   /** While true, raft has not started: `start` sends no leadership. */
   isStarting = false;
@@ -109,7 +109,7 @@ export class FakeNode {
     this.#store = new Edge(this.#channels.store.port1, this.board, { own: "store", peer: "ingress" });
   }
 
-  /** Resolves once the listener is bound, the state open and the leadership told. */
+  /** Resolves once the listener is bound, the state is open and leadership is announced. */
   static async start(
     changes: Partial<IngressConfig> = {},
     prepare: (node: FakeNode) => void = () => undefined,
@@ -177,7 +177,7 @@ export class FakeNode {
     this.toIngress({ kind: "leadershipChanged", role, term, leaderId, configuration, removed: false });
   }
 
-  /** The state now reflects everything up to now. */
+  /** Marks the state as up to date as of `ageMs` ago. */
   hearLeader(ageMs = 0): void {
     this.board.set("freshAtMs", Math.floor(monotonicMs() - ageMs));
   }
@@ -212,7 +212,7 @@ export class FakeNode {
     }
   }
 
-  /** The read has to see all that is applied by now, of which ingress may not have heard yet. */
+  /** Grants a read at the current applied index, which ingress may not have seen yet. */
   grantRead(readId: number): void {
     this.toIngress({ kind: "readGranted", readId, readIndex: this.#appliedIndex });
   }
@@ -244,7 +244,7 @@ export class FakeNode {
     });
   }
 
-  /** Applied by another node's doing. */
+  /** Applies a metadata change as if another node had proposed it. */
   applySetting(change: SettingChange): void {
     const { settings } = this.view.apply({ origin: 1, sequence: 1, operation: { kind: "setting", ...change } });
     this.#appliedIndex++;
@@ -253,12 +253,12 @@ export class FakeNode {
     this.toIngressFromStore(changedSettings(settings, this.#appliedIndex));
   }
 
-  /** As `applyNow`, and nobody is told: as when a snapshot brings it. */
+  /** Like `applyNow`, but without notifying ingress, as when a snapshot brings the change. */
   applySilently(message: Propose): void {
     for (const command of commandsOf(message)) this.view.apply(command);
   }
 
-  /** A learner that is meant as voter is promoted at once. */
+  /** A learner whose intended role is voter is promoted at once. */
   changeMembers(steps: readonly ConfigurationStep[]): void {
     const members = new Map(Object.entries(this.configuration.members));
     let voters = [...this.configuration.voters];

@@ -1,6 +1,6 @@
 /**
  * @module
- * The node behind an HTTP server, played by the test, and limits that a test reaches.
+ * A mock backend for the HTTP server, and limits low enough for tests to reach.
  */
 
 import type { IngressRequest, Outcome, ReadinessCheck, Ticket } from "../../../src/actors/ingress/request.ts";
@@ -13,7 +13,7 @@ import { Service } from "../../../src/server/service/service.ts";
 import { MemoryView } from "./memory-view.ts";
 import { presentTls } from "./ways.ts";
 
-/** Keeps what is asked until the test answers it. */
+/** Holds each request until the test responds to it. */
 export class ManualBackend implements Backend {
   readonly state: MemoryView = new MemoryView();
   readonly settings: Settings = new Settings();

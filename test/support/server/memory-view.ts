@@ -1,6 +1,6 @@
 /**
  * @module
- * A state in memory that commands are applied to by the real machine, at once, as the store would.
+ * An in-memory state. The real state machine applies commands to it synchronously.
  */
 
 import { crc32 } from "node:zlib";
@@ -29,15 +29,15 @@ export class MemoryView implements StateView {
   readonly #cells = { revisionApplied: 0, compactedRevision: 0 };
   readonly #view: RowStateView;
   #meta: StateMeta = emptyMeta;
-  /** Set by a test: the next read finds a record that does not verify. */
+  /** Set by a test: the next read finds a corrupt record. */
   broken: Error | undefined = undefined;
-  /** Set by a test: so many scans find that their state was replaced. */
+  /** Set by a test: the number of scans that find their state replaced. */
   replacedScans = 0;
   #generation = 0;
   /** Cluster time of the commands applied from now on. */
   timeMs = 1_000_000;
   limits: typeof machineLimits = machineLimits;
-  /** Moments that were not closed yet. */
+  /** The number of open read views. */
   openMoments = 0;
 
   constructor() {
@@ -67,12 +67,12 @@ export class MemoryView implements StateView {
     return this.#view.close();
   }
 
-  /** Scans that are open find that their state was replaced. */
+  /** Makes open scans find their state replaced. */
   cutScans(): void {
     this.#generation++;
   }
 
-  /** The cluster's level, as the state machine sees it. */
+  /** The cluster version, as the state machine sees it. */
   level: number = levelMax;
 
   apply(command: Command): Applied {

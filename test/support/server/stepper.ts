@@ -1,6 +1,6 @@
 /**
  * @module
- * The ingress actor stepped by hand, and short words for what goes in and comes out.
+ * Steps the ingress actor manually, with shorthands for its inputs and effects.
  */
 
 import type { Effects } from "../../../src/actors/ingress/outbox.ts";
@@ -60,7 +60,7 @@ export class Stepper {
     return { kind: "request", ticket, request, deadlineMs: this.nowMs + timeoutMs };
   }
 
-  /** The client of that request is gone. They are counted from 1. */
+  /** An input that cancels a request. Requests are counted from 1. */
   cancel(requestId: number): IngressInput {
     const ticket = this.#tickets[requestId - 1];
     if (ticket === undefined) throw new Error(`there is no request ${requestId}`);
@@ -107,7 +107,7 @@ export function leadership(term: number, leaderId: string | null): LeadershipCha
   };
 }
 
-/** The sequences given were put, each at the revision of its number. */
+/** A batch in which each of the sequences was a put, at the revision equal to its number. */
 export function applied(appliedTerm: number, appliedIndex: number, ...sequences: readonly number[]): BatchApplied {
   return {
     kind: "batchApplied",
@@ -131,7 +131,7 @@ export function sequencesOf(propose: Propose | undefined): number[] {
   });
 }
 
-/** `requestId code` of what was refused, `requestId kind` of the rest. */
+/** `requestId code` for each error, `requestId kind` for each other response. */
 export function answersOf(effects: Effects): string[] {
   return effects.answers.map(({ ticket, outcome }) =>
     outcome.kind === "refused" ? `${numberOf(ticket)} ${outcome.code}` : `${numberOf(ticket)} ${outcome.kind}`,

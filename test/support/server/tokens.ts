@@ -1,6 +1,6 @@
 /**
  * @module
- * Tokens for a played node, made without a request.
+ * Creates tokens on a fake node without a request.
  */
 
 import { createHash } from "node:crypto";
@@ -15,7 +15,7 @@ export interface TokenRights extends Partial<Pick<Rights, "observe" | "admin">> 
   readonly write?: readonly string[];
 }
 
-/** The node knows it once it has answered another request. Gives what the token's requests have. */
+/** Returns request options that carry the token. The node knows the token once it has served another request. */
 export function giveToken(node: FakeNode, name: string, rights: TokenRights, endsAtMs = 0): Ask {
   const hash = createHash("sha256").update(`secret-${name}`).digest();
   const token = { hash, endsAtMs, rights: rightsOf(rights) };

@@ -1,7 +1,7 @@
 /**
  * @module
- * What watches stand on, played by the test: a history that grows when told so and is read in small steps, and
- * connections that take bytes when told so.
+ * Test doubles for watches: a history that grows on demand and is read in small steps, and connections that accept
+ * bytes on demand.
  */
 
 import { afterRevision } from "../../../src/kv/rows/keys.ts";
@@ -19,19 +19,19 @@ import type { EventSink } from "../../../src/server/http/watch/event.ts";
 import type { Backend } from "../../../src/server/service/backend.ts";
 import { isAbove } from "../../../src/server/service/watch/watcher.ts";
 
-/** `bytesMax` of a read counts as so many bytes a change. */
+/** The size of one change, as counted against a read's `bytesMax`. */
 const changeBytes = 32 * 1024;
 
 export class HistoryDouble {
   readonly changes: KeyChange[] = [];
   revision = 0;
   compactedRevision = 0;
-  /** Set while what is compacted is still here. */
+  /** Set while compacted history is still stored. */
   historyFrom: number | null = null;
   /** Reads so far. */
   reads = 0;
   readonly failures: unknown[] = [];
-  /** Set while reads are to be answered later. */
+  /** Delays reads while set. */
   gate: Promise<void> | null = null;
   #generation = 1;
   readonly #records = new Map<string, KeyRecord>();
@@ -58,12 +58,12 @@ export class HistoryDouble {
     }
   }
 
-  /** The state is another one from now on; reads that are under way find theirs closed. */
+  /** Replaces the state. Reads in flight find theirs closed. */
   replace(): void {
     this.#generation++;
   }
 
-  /** Only what watches ask of it is there. */
+  /** A backend with only the members that watches use. */
   get backend(): Backend {
     const double = { view: () => this.#view(), fail: (cause: unknown) => void this.failures.push(cause) };
     return double as Partial<Backend> as Backend;
@@ -108,14 +108,14 @@ export class HistoryDouble {
   }
 }
 
-/** A connection that takes everything at once, until it is told to stall. */
+/** A connection that accepts all writes at once, until the test stalls it. */
 export class SinkDouble implements EventSink {
   text = "";
   stalled = false;
   ended = false;
   destroyed = false;
   writableLength = 0;
-  /** Milliseconds after which its connection is cut when nothing moves; 0: never. */
+  /** The idle timeout of the connection. 0: none. */
   timeoutMs = 0;
   readonly socket = {
     cork: (): void => undefined,
@@ -137,7 +137,7 @@ export class SinkDouble implements EventSink {
     }
   }
 
-  /** The client takes all that was written, and what comes. */
+  /** The client reads everything written so far, and all later writes. */
   drain(): void {
     this.stalled = false;
     this.writableLength = 0;
@@ -152,7 +152,7 @@ export class SinkDouble implements EventSink {
     this.destroyed = true;
   }
 
-  /** `<id> <event> <key>` of each event, in order, but for those that only tell how far the stream is. */
+  /** `<id> <event> <key>` for each event in order, without progress events. */
   get events(): readonly string[] {
     return this.text
       .split("\n\n")

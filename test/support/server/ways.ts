@@ -1,6 +1,6 @@
 /**
  * @module
- * The same tests of the HTTP server over plain connections and over TLS.
+ * Runs the same HTTP server tests over plain and TLS connections.
  */
 
 import { type ClientRequest, type IncomingMessage, type RequestOptions, request as requestPlain } from "node:http";
@@ -32,7 +32,7 @@ const ways: readonly Way[] = [
 
 let present = plain;
 
-/** As `describe`, once for each way of connecting. */
+/** Like `describe`, once for each connection mode. */
 export function describeEachWay(title: string, define: (way: Way) => void): void {
   for (const way of ways) {
     describe(title + way.words, () => {
@@ -47,12 +47,12 @@ export function describeEachWay(title: string, define: (way: Way) => void): void
   }
 }
 
-/** Of servers that are started now. */
+/** The TLS configuration for servers started in the current mode. */
 export function presentTls(): PortTls {
   return present.tls;
 }
 
-/** `carrier` is the TCP connection: the same socket, or what is below TLS. */
+/** Also returns the TCP socket: the same socket, or the one underneath TLS. */
 export function connect(port: number): { readonly socket: Socket; readonly carrier: Socket } {
   const carrier = connectPlain({ port, host: "127.0.0.1" });
   if (!present.isSecure) return { socket: carrier, carrier };

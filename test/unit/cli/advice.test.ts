@@ -21,11 +21,11 @@ describe("the advice after an error", () => {
     expect(adviceOn(refused, [new URL("http://127.0.0.1:8091")], {})).to.match(/balsa cluster starts three here/);
   });
 
-  it("names the flag for an authority, a token or TLS that is missing, and nothing where the error says it all", () => {
+  it("names the flag for a missing CA, token or TLS, and nothing when the error is complete", () => {
     const secure = [new URL("https://db:8091")];
-    const untrusted = new BalsaError("UNREACHABLE", "… is from an authority that is not trusted here: …");
+    const untrusted = new BalsaError("UNREACHABLE", "… is from a CA that is not trusted here: …");
     expect(adviceOn(untrusted, secure, {})).to.match(/^--tls-ca names the file/);
-    const expired = new BalsaError("UNREACHABLE", "the certificate of the node or of its authority has expired: …");
+    const expired = new BalsaError("UNREACHABLE", "the certificate of the node or of its CA has expired: …");
     expect(adviceOn(expired, secure, {})).to.equal(undefined);
     const ended = new BalsaError("CONNECTION_LOST", "http://db:8091: socket hang up");
     expect(adviceOn(ended, [new URL("http://db:8091")], flags)).to.match(/begins with https/);
@@ -37,7 +37,7 @@ describe("the advice after an error", () => {
     expect(adviceOn(new BalsaError("FORBIDDEN", "this node may not ask"), secure, origin)).to.equal(undefined);
   });
 
-  it("speaks of patterns, stdin and files, which are none here", () => {
+  it("explains that patterns, stdin and files are not expanded here", () => {
     expect(adviceOnPattern("user:*")).to.match(/^"user:\*" is taken as a key, .*; "user:" is the prefix$/);
     expect(adviceOnPattern("a*b")).to.equal(undefined);
     expect(adviceOnValue("-")).to.match(/leave it out to read the value from stdin/);
@@ -45,7 +45,7 @@ describe("the advice after an error", () => {
     expect(adviceOnValue("@nobody")).to.equal(undefined);
   });
 
-  it("adds nothing where nothing is known", () => {
+  it("adds nothing for other errors", () => {
     expect(adviceOn(refused, [new URL("http://127.0.0.1:8091")], flags)).to.equal(undefined);
     const missing = new BalsaError("KEY_NOT_FOUND", "no such key");
     expect(adviceOn(missing, [new URL("http://db")], {})).to.equal(undefined);

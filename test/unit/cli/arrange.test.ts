@@ -1,6 +1,6 @@
 /**
  * @module
- * What may be typed in which order, and what is said to those who know another store's command line.
+ * The accepted order of arguments, and hints for users of other stores' command lines.
  */
 
 import { expect } from "chai";
@@ -55,7 +55,7 @@ const refused: readonly (readonly [typed: string, says: RegExp])[] = [
   ["lock a make deploy", /the command to run goes after --: balsa lock a -- make deploy$/],
 ];
 
-describe("the order of what is typed", () => {
+describe("the order of arguments", () => {
   for (const [typed, args, command = ""] of arranged) {
     it(`reads balsa ${typed}`, () => {
       const program = makeProgram({ code: 0 });
@@ -64,7 +64,7 @@ describe("the order of what is typed", () => {
   }
 
   for (const [typed, says] of refused) {
-    it(`refuses balsa ${typed}, and says what helps`, () => {
+    it(`rejects balsa ${typed} with a hint`, () => {
       expect(() => arrange(makeProgram({ code: 0 }), words(typed))).to.throw(UsageError, says);
     });
   }

@@ -49,7 +49,7 @@ describe("a config file", () => {
     });
   }
 
-  it("is refused when it sets a name twice, is no JSON or no text", () => {
+  it("is rejected when it sets a name twice, is no JSON or no text", () => {
     expect(refusalOf('{\r\n"endpoints": "http://a",\r\n"endpoints": "http://b"\r\n}')).to.equal(
       '"endpoints" is set twice, again on line 3',
     );
@@ -64,14 +64,14 @@ describe("a config file", () => {
 });
 
 describe("the text of a transaction", () => {
-  it("is taken from an argument, and from files as editors save them", () => {
+  it("is read from an argument, and from files as editors save them", () => {
     const text = '{"then": []}';
     expect(transactionText(text)).to.equal(text);
     expect(transactionText(Buffer.from(`\ufeff${text}`))).to.equal(text);
     expect(transactionText(Buffer.from(`\ufeff${text}`, "utf16le"))).to.equal(text);
   });
 
-  it("is refused where it stops being JSON, as a node would refuse it", () => {
+  it("is rejected where it stops being JSON, as a node would reject it", () => {
     expect(() => transactionText("{'then': []}"))
       .to.throw(BalsaError, /^the transaction is not JSON: line 1, column 2: texts and names stand in double quotes/)
       .with.property("code", "BAD_REQUEST");

@@ -1,6 +1,6 @@
 /**
  * @module
- * The question before much is destroyed: what counts as yes, and which transactions are asked about.
+ * The confirmation before a mass deletion: what counts as yes, and which transactions need it.
  */
 
 import { PassThrough } from "node:stream";
@@ -8,7 +8,7 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { confirm, deletesEverything } from "../../../src/cli/command/io/confirm.ts";
 
-describe("the question before much is destroyed", () => {
+describe("the confirmation before a mass deletion", () => {
   for (const [typed, confirmed] of [
     ["y\n", true],
     [" YES \n", true],
@@ -17,7 +17,7 @@ describe("the question before much is destroyed", () => {
     ["yesterday\n", false],
     ["", false],
   ] as const) {
-    it(`takes ${JSON.stringify(typed)} for ${confirmed ? "yes" : "no"}`, async () => {
+    it(`treats ${JSON.stringify(typed)} as ${confirmed ? "yes" : "no"}`, async () => {
       const [input, output] = [new PassThrough(), new PassThrough()];
       input.end(typed);
       expect(await confirm({ input, output }, "Go on?")).to.equal(confirmed);

@@ -15,7 +15,7 @@ describe("the lines of an import", () => {
   const text = '{"key":"zwei ü"}\r\n{"key":"€"}\n';
   const lines = ['{"key":"zwei ü"}\r', '{"key":"€"}'];
 
-  it("are the same however they are cut into pieces", async () => {
+  it("are the same however the input is split into chunks", async () => {
     const bytes = Buffer.from(text);
     for (let at = 1; at < bytes.byteLength; at++)
       expect(await linesOf(bytes.subarray(0, at), bytes.subarray(at))).to.deep.equal(lines);

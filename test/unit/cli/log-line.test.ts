@@ -6,7 +6,7 @@ describe("a log line in JSON", () => {
   const lines: string[] = [];
   const { print: log } = new LogPrinter({ node: "n1", level: "info", format: "json" }, (text) => lines.push(text));
 
-  it("begins with time, level, node, actor and message, then come the fields as they were given", () => {
+  it("starts with time, level, node, actor and message, followed by the fields in their order", () => {
     log({ level: "info", actor: "raft", message: "n2 leads in term 3", fields: { term: 3, leader: "n2", index: 7 } });
     const parsed: object = JSON.parse(lines.at(-1) ?? "");
     const head = ["time", "level", "node", "actor", "message"];
@@ -16,7 +16,7 @@ describe("a log line in JSON", () => {
     );
   });
 
-  it("lets no field take the place of one of its own names, nor come before them", () => {
+  it("lets no field overwrite or precede the standard ones", () => {
     log({ level: "warn", actor: "log", message: "slow", fields: { level: "x", 7: "seven", message: "y" } });
     expect(lines.at(-1)).to.match(
       /^\{"time":"[^"]+","level":"warn","node":"n1","actor":"log","message":"slow","7":"seven"\}\n$/,
@@ -43,7 +43,7 @@ describe("a log line for people", () => {
 });
 
 describe("the level of a log", () => {
-  it("is debug after one toggle and what it was after two, which is told at every level", () => {
+  it("is debug after one toggle and restored after two, and each toggle is logged at every level", () => {
     const lines: string[] = [];
     const printer = new LogPrinter({ node: "n1", level: "error", format: "pretty" }, (text) => lines.push(text));
     const sayAll = (): number => {
@@ -62,7 +62,7 @@ describe("the level of a log", () => {
     expect(sayAll()).to.equal(1);
   });
 
-  it("is info when it is none", () => {
+  it("is info when it is invalid", () => {
     expect(logLevelOf("loud")).to.equal("info");
     expect(logLevelOf("warn")).to.equal("warn");
   });

@@ -1,6 +1,6 @@
 /**
  * @module
- * The progress line of a terminal: when it shows, and that it draws over nothing.
+ * The progress line in a terminal: when it appears, and that it overwrites nothing.
  */
 
 import { expect } from "chai";
@@ -65,7 +65,7 @@ describe("the progress line", () => {
     expect(written).to.deep.equal(["Go on? "]);
   });
 
-  it("is not there where stderr is no terminal", async () => {
+  it("is absent when stderr is not a terminal", async () => {
     const { screen } = screenOf(false);
     const { write } = screen.stderr;
     await withProgress(

@@ -1,6 +1,6 @@
 /**
  * @module
- * Where a setting's value comes from, and which values are refused.
+ * Where a setting's value comes from, and which values are rejected.
  */
 
 import { expect } from "chai";
@@ -14,7 +14,7 @@ import {
   serveSettings,
 } from "../../../src/cli/command/args/settings.ts";
 
-// Names of real settings, since a file is held against those; with types and defaults of their own.
+// Real setting names, because a config file is checked against those. The types and defaults are the test's own.
 const port: Setting = { name: "http-port", type: "count", default: 1, help: "" };
 const size: Setting = { name: "history-bytes", type: "bytes", help: "" };
 const hosts: Setting = { name: "allowed-host", type: "list", help: "" };
@@ -48,7 +48,7 @@ describe("settings", () => {
     expect(resolve({}).count("http-port")).to.equal(1);
   });
 
-  it("take an empty variable for one that is not set", () => {
+  it("treat an empty variable as unset", () => {
     expect(resolve({ env: { BALSA_HTTP_PORT: "" } }).count("http-port")).to.equal(1);
   });
 
@@ -78,7 +78,7 @@ describe("settings", () => {
     expect(resolve({}).switch("insecure")).to.equal(false);
   });
 
-  it("refuse what is of the wrong type, naming where it was said", () => {
+  it("reject a value of the wrong type, and name its source", () => {
     const refused: readonly [Given, string][] = [
       [{ flags: { httpPort: "x" } }, "--http-port"],
       [{ flags: { httpPort: "-1" } }, "--http-port"],
@@ -94,7 +94,7 @@ describe("settings", () => {
     for (const [given, where] of refused) expect(() => resolve(given), where).to.throw(UsageError, where);
   });
 
-  it("read times with their unit, and nothing as nothing", () => {
+  it("read durations with their unit, and zero without one", () => {
     for (const [text, milliseconds] of [
       ["0", 0],
       ["250ms", 250],
@@ -106,7 +106,7 @@ describe("settings", () => {
     expect(resolve({ file: { "slow-request": 0 } }).count("slow-request")).to.equal(0);
   });
 
-  it("refuse a name in a file that no command has, with the one that was meant", () => {
+  it("reject an unknown name in a file, and suggest the nearest", () => {
     for (const [given, meant] of [
       ["htpp", "http"],
       ["logLevel", "log-level"],
@@ -126,7 +126,7 @@ describe("settings", () => {
     expect(resolve({ file: { endpoints: 7 } }).count("http-port")).to.equal(1);
   });
 
-  it("are asked for by a name that the command has", () => {
+  it("can be looked up only by a name that the command has", () => {
     expect(() => resolve({}).text("nodes")).to.throw(RangeError, "nodes");
   });
 
@@ -148,7 +148,7 @@ describe("settings", () => {
     }
   });
 
-  it("tell their default as it would be written", () => {
+  it("show their default as it would be typed", () => {
     expect(defaultTextOf({ ...size, default: 1024 * 1024 })).to.equal("1MiB");
     expect(defaultTextOf({ ...size, default: 1025 })).to.equal("1025");
     expect(defaultTextOf({ ...patience, default: 1500 })).to.equal("1500ms");

@@ -1,7 +1,7 @@
 /**
  * @module
- * Mistakes of programs in plain JavaScript: what would lose or show data is refused before anything is sent, in the words
- * of the program; the rest is warned of once.
+ * Mistakes in plain JavaScript programs. Those that would lose or expose data are rejected before anything is sent, in
+ * the program's own terms. Others get one warning.
  */
 
 import { expect } from "chai";
@@ -11,7 +11,7 @@ import { BalsaClient } from "../../../src/client/balsa-client.ts";
 import { answerJson, type FakeNode, startFakeNode } from "../../support/client/fake-node.ts";
 import { warningsDuring } from "../../support/warnings.ts";
 
-/** As plain JavaScript sees it: every method takes anything. */
+/** The client as plain JavaScript sees it: every method accepts anything. */
 type Untyped = Readonly<Record<string, (...args: readonly unknown[]) => unknown>>;
 
 let node: FakeNode;
@@ -38,7 +38,7 @@ after(async () => {
   await node.close();
 });
 
-/** Of a promise, or of the first step of a generator. */
+/** The outcome of a promise, or of the first step of a generator. */
 async function outcomeOf(result: unknown): Promise<unknown> {
   const isStream = typeof result === "object" && result !== null && Symbol.asyncIterator in result;
   const settled = isStream ? (result as AsyncGenerator<unknown>).next() : result;
@@ -68,9 +68,9 @@ const mistakes: readonly Mistake[] = [
   ["put", ["k", "v", { ttl: "30s", ttlMs: 30_000 }], /ttl and ttlMs exclude each other/],
   ["put", ["k", "v", { lease: null }], /lease is null/],
   ["put", ["k", "v", { ttlMS: 30_000 }], /put does not take ttlMS; did you mean ttlMs\?/],
-  ["put", ["k", "v", { expiresIn: 30 }], /say ttl: "30s", or ttlMs/],
-  ["put", ["k", "v", { modRevision: 7 }], /put does not take modRevision; say condition: \{ modRevision \}/],
-  ["put", ["k", "v", { ifAbsent: true }], /say condition: "absent"/],
+  ["put", ["k", "v", { expiresIn: 30 }], /use ttl: "30s", or ttlMs/],
+  ["put", ["k", "v", { modRevision: 7 }], /put does not take modRevision; use condition: \{ modRevision \}/],
+  ["put", ["k", "v", { ifAbsent: true }], /use condition: "absent"/],
   ["put", ["k", "v", { conditions: "absent" }], /did you mean condition\?/],
   ["put", ["k", "v", { condition: null }], /condition is null, and takes "absent", "present" or \{ modRevision \}/],
   ["put", ["k", "v", { condition: { modrevision: 7 } }], /condition is \{ modrevision: 7 \}/],
@@ -79,7 +79,7 @@ const mistakes: readonly Mistake[] = [
   ["put", ["k", "v", { idempotencyKey: "two words" }], /visible ASCII/],
   ["put", ["k", "v", { signal: controller }], /signal is an AbortController, and has to be an AbortSignal/],
   ["delete", ["k", { condition: "absent" }], /takes "present" or/],
-  ["delete", ["k", { ifMatch: 7 }], /say condition/],
+  ["delete", ["k", { ifMatch: 7 }], /use condition/],
   ["delete", [null], /the key is null/],
   ["get", [""], /the key is empty/],
   ["get", ["k", { level: "stael" }], /level is "stael", and takes "linearizable"/],
@@ -115,7 +115,7 @@ const mistakes: readonly Mistake[] = [
   ["compact", [undefined], /the revision is undefined/],
   ["watch", ["jobs/"], /the range is the string "jobs\/"/],
   ["watch", [{ prefix: undefined }], /names no keys/],
-  ["watch", [{ prefix: "a" }, { revision: 7 }], /watch does not take revision; say since/],
+  ["watch", [{ prefix: "a" }, { revision: 7 }], /watch does not take revision; use since/],
   ["watch", [{ prefix: "a" }, { since: null }], /since is null/],
   ["lock", [undefined], /the name of the lock is undefined/],
   ["lock", ["a", { ttl: "1h30m" }], /^lock\("a"\): ttl is "1h30m"/],
@@ -125,7 +125,7 @@ const mistakes: readonly Mistake[] = [
 
 describe("a call with a mistake", () => {
   for (const [call, args, message] of mistakes) {
-    it(`is refused before anything is sent: ${message.source}`, async () => {
+    it(`is rejected before anything is sent: ${message.source}`, async () => {
       const asked = node.asked.length;
       const refused = await outcomeOf(plain[call]?.(...args));
       expect(refused).to.be.instanceOf(BalsaError).and.include({ code: "BAD_REQUEST", outcome: "not-applied" });
@@ -148,7 +148,7 @@ describe("a call with a mistake", () => {
     expect(node.asked.length).to.equal(asked);
   });
 
-  it("is a RangeError for a time that cannot be used, and names its call too", async () => {
+  it("is a RangeError for an invalid duration, and names the call", async () => {
     const refused = await outcomeOf(plain["put"]?.("visits", "5", { timeoutMs: "5s" }));
     expect(refused).to.be.instanceOf(RangeError).and.include({
       code: "BAD_REQUEST",
@@ -156,7 +156,7 @@ describe("a call with a mistake", () => {
     });
   });
 
-  it("is refused in leases and members too", async () => {
+  it("is rejected in leases and members too", async () => {
     const asked = node.asked.length;
     const refusals = [
       leases["grant"]?.(30),
@@ -188,7 +188,7 @@ describe("a call with a mistake", () => {
   });
 });
 
-describe("a call that is only odd", () => {
+describe("a call with a harmless mistake", () => {
   it("is served, and warned of once with the nearest name", async () => {
     const warnings = await warningsDuring(async () => {
       for (let time = 0; time < 2; time++) {
@@ -202,7 +202,7 @@ describe("a call that is only odd", () => {
     expect(warnings[2]).to.contain("reads the whole store");
   });
 
-  it("is served as ever when its numbers are text, and when an item of a listing is handed on", async () => {
+  it("is served as usual when its numbers are strings, or a listed item is passed in", async () => {
     const from = node.asked.length;
     await plain["put"]?.("k", "v", { ttlMs: "30000", condition: { modRevision: "7" }, idempotencyKey: 12 });
     const item = { key: "k", value: "v", createRevision: 1, modRevision: 3, version: 2, lease: "4" };
@@ -216,7 +216,7 @@ describe("a call that is only odd", () => {
   });
 
   it("reads each key of a list that is mapped with it", async () => {
-    // As by keys.map(client.get, client), which gives each call an index for its options.
+    // Like keys.map(client.get, client), which passes each call an index as its options.
     const warnings = await warningsDuring(async () => {
       const found = await Promise.all(["a", "b", "c"].map((key, at) => plain["get"]?.(key, at)));
       for (const one of found) expect(one).to.include({ revision: 4 });
@@ -224,7 +224,7 @@ describe("a call that is only odd", () => {
     expect(warnings).to.deep.equal(["BalsaWarning: the options of get are a number, and have to be an object"]);
   });
 
-  it("takes a time to live as text wherever it takes one", async () => {
+  it("accepts a ttl as a string wherever it accepts one", async () => {
     const from = node.asked.length;
     await client.put("k", "v", { ttl: "30s" });
     await client.txn({ then: [{ put: { key: "k", value: "v", ttl: "2m" } }] });

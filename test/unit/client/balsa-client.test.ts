@@ -1,6 +1,6 @@
 /**
  * @module
- * The client against nodes that answer, refuse, break off and keep silent.
+ * The client against nodes that respond, reject, disconnect and stay silent.
  */
 
 import { expect } from "chai";
@@ -44,12 +44,12 @@ describe("BalsaClient", () => {
     expect(fake.asked[0]?.headers["balsa-min-revision"]).to.equal("4");
   });
 
-  it("gives undefined for a key that does not exist", async () => {
+  it("returns undefined for a key that does not exist", async () => {
     const fake = await node((_, response) => problem(response, 404, "KEY_NOT_FOUND", "not-applied"));
     expect(await clientOf([fake.endpoint]).get("a")).to.equal(undefined);
   });
 
-  it("puts raw bytes and tells the node its timeout", async () => {
+  it("puts raw bytes and sends its timeout to the node", async () => {
     const fake = await node(acceptPut);
     const result = await clientOf([fake.endpoint]).put("a/b", Uint8Array.from([1, 0, 2]));
     expect(result).to.deep.equal({ modRevision: 7, revision: 9 });
@@ -72,7 +72,7 @@ describe("BalsaClient", () => {
     expect(fake.asked[0]?.path).to.equal("/key/%2E%2E");
   });
 
-  it("asks for as much as it is told to, and never for less than it has seen in a session", async () => {
+  it("requests the configured freshness, and never less than it has seen in a session", async () => {
     const fake = await node((_, response) => {
       response.writeHead(200, { etag: '"3"', "balsa-revision": "5" }).end("x");
     });
@@ -92,7 +92,7 @@ describe("BalsaClient", () => {
     expect(fake.asked[3]?.path).to.equal("/key/a?level=linearizable&revision=2");
   });
 
-  it("reads a key with all that the store knows of it, also when its bytes are not UTF-8", async () => {
+  it("reads a key with its complete record, even when its bytes are not UTF-8", async () => {
     const item = { keyBase64: "/w==", value: "é", createRevision: 2, modRevision: 3, version: 2, lease: "12" };
     const fake = await node((_, response) => answerJson(response, 200, item));
     const found = await clientOf([fake.endpoint]).getItem(Uint8Array.from([255]));
@@ -144,7 +144,7 @@ describe("BalsaClient", () => {
     expect(await client.status(client.endpoints[0] ?? new URL("http://x"))).to.deep.equal({ id: "n1", term: 4 });
   });
 
-  it("refuses endpoints and timeouts that cannot be used", () => {
+  it("rejects endpoints and timeouts that cannot be used", () => {
     expect(() => new BalsaClient({ endpoints: [] })).to.throw(RangeError, "at least one");
     expect(() => new BalsaClient({ endpoints: ["ftp://a"] })).to.throw(RangeError, "not an endpoint");
     expect(() => new BalsaClient({ endpoints: ["a:1"], timeoutMs: 70_000 })).to.throw(RangeError, "timeout");

@@ -1,6 +1,6 @@
 /**
  * @module
- * A program that was blocked beyond a time to live has run no timers. Its first look at `lost` tells the truth anyway.
+ * A program that was blocked for longer than a ttl has run no timers. Its first read of `lost` is correct anyway.
  */
 
 import { expect } from "chai";

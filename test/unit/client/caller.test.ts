@@ -1,7 +1,7 @@
 /**
  * @module
- * What the client sends again and what never, and what it says of the outcome, against nodes that answer, refuse, break
- * off and keep silent.
+ * What the client retries, and which outcome it reports, against nodes that respond, reject, disconnect and stay
+ * silent.
  */
 
 import { expect } from "chai";
@@ -46,7 +46,7 @@ const refuse =
   (_, response) =>
     problem(response, status, code, outcome);
 
-/** Each request as the next of the list says, and as its last from then on. */
+/** Handles each request with the next handler in the list, and all later ones with the last. */
 function inTurn(...responds: readonly Respond[]): Respond {
   let at = 0;
   return (asked, response) => responds[Math.min(at++, responds.length - 1)]?.(asked, response);
@@ -69,7 +69,7 @@ afterEach(async () => {
 });
 
 describe("a call of the client", () => {
-  it("takes the next endpoint when the connection is refused, and stays there", async () => {
+  it("moves to the next endpoint when the connection is refused, and stays there", async () => {
     const fake = await node(acceptPut);
     const client = clientOf([await unusedEndpoint(), fake.endpoint]);
     await client.put("a", "1");
@@ -85,21 +85,21 @@ describe("a call of the client", () => {
     expect(fake.asked).to.have.length(3);
   });
 
-  it("ends after as many rounds as it may make", async () => {
+  it("fails after the maximum number of rounds", async () => {
     const fake = await node(refuse(503, "NO_LEADER", "not-applied"));
     const error = await errorFrom(clientOf([fake.endpoint], { roundsMax: 2 }).put("a", "1"));
     expect(error).to.include({ code: "NO_LEADER", outcome: "not-applied" });
     expect(fake.asked).to.have.length(2);
   });
 
-  it("says that nobody can be reached, and that nothing was applied", async () => {
+  it("reports that no node is reachable, and that nothing was applied", async () => {
     const client = clientOf([await unusedEndpoint(), await unusedEndpoint()], { timeoutMs: 200 });
     const error = await errorFrom(client.put("a", "1"));
     expect(error).to.include({ code: "UNREACHABLE", outcome: "not-applied" });
     expect(error.message).to.match(/ECONNREFUSED.*; .*ECONNREFUSED/);
   });
 
-  it("names the function that the program called, not those behind it", async () => {
+  it("names the function that the program called, not internal ones", async () => {
     const client = clientOf([await unusedEndpoint()], { roundsMax: 1 });
     expect((await errorFrom(client.lock("a"))).message).to.match(/^lock\("a"\): http:/);
     expect((await errorFrom(client.leaderOf("a"))).message).to.match(/^leaderOf\("a"\): http:/);
@@ -119,7 +119,7 @@ describe("a call of the client", () => {
     expect(await late).to.equal(reason);
   });
 
-  it("is refused once the client is closed", async () => {
+  it("is rejected once the client is closed", async () => {
     const fake = await node(acceptPut);
     const client = clientOf([fake.endpoint]);
     client.close();
@@ -128,7 +128,7 @@ describe("a call of the client", () => {
     expect(error.message).to.equal('put("a"): this client is closed');
   });
 
-  it("follows a redirect among its endpoints, bytes of the path as they are", async () => {
+  it("follows a redirect among its endpoints, with the path's bytes unchanged", async () => {
     const leader = await node(acceptPut);
     const follower = await node(({ path }, response) => {
       response.writeHead(307, { location: `${leader.endpoint}${path}` }).end();
@@ -150,14 +150,14 @@ describe("a call of the client", () => {
 
 describe("a read of the client", () => {
   for (const [status, code, outcome] of [...passing, [503, "TOO_STALE", "not-applied"] as const]) {
-    it(`is asked of the next node after ${code}`, async () => {
+    it(`is retried on the next node after ${code}`, async () => {
       const first = await node(refuse(status, code, outcome));
       const fake = await node(acceptGet);
       expect((await clientOf([first.endpoint, fake.endpoint]).get("a"))?.revision).to.equal(5);
     });
   }
 
-  it("is asked of the next node when its connection breaks, or the node keeps silent", async () => {
+  it("is retried on the next node when its connection breaks or the node stays silent", async () => {
     for (const respond of [breakOff, () => undefined]) {
       const first = await node(respond);
       const fake = await node(acceptGet);
@@ -165,7 +165,7 @@ describe("a read of the client", () => {
     }
   });
 
-  it("is not asked again when it is refused for what it is", async () => {
+  it("is not retried after a permanent error", async () => {
     const fake = await node(refuse(400, "BAD_REQUEST", "not-applied"));
     expect(await errorFrom(clientOf([fake.endpoint]).get("a"))).to.include({ code: "BAD_REQUEST" });
     expect(fake.asked).to.have.length(1);
@@ -178,13 +178,13 @@ describe("a write of the client", () => {
       const first = await node(refuse(status, code, outcome));
       const fake = await node(acceptPut);
       expect((await clientOf([first.endpoint, fake.endpoint]).put("a", "1")).revision).to.equal(9);
-      // A cluster that has no room for keys still takes the write.
+      // A cluster without capacity for idempotency keys still accepts the write.
       const key = code === "OVERLOADED" ? undefined : keysOf(first)[0];
       expect(keysOf(fake)).to.deep.equal([key]);
     });
   }
 
-  it("has a key of its own, a fresh one each", async () => {
+  it("gets a new idempotency key each time", async () => {
     const fake = await node(acceptPut);
     const client = clientOf([fake.endpoint]);
     await client.put("a", "1");
@@ -204,7 +204,7 @@ describe("a write of the client", () => {
     expect(second).to.equal(first);
   });
 
-  it("keeps the key that it was given, also when the cluster has no room for keys", async () => {
+  it("keeps a caller's key, even when the cluster has no capacity for keys", async () => {
     const fake = await node(inTurn(refuse(503, "OVERLOADED", "not-applied"), acceptPut));
     await clientOf([fake.endpoint], { repeatWrites: false }).put("a", "1", { idempotencyKey: "mine" });
     expect(keysOf(fake)).to.deep.equal(["mine", "mine"]);
@@ -221,7 +221,7 @@ describe("a write of the client", () => {
     }
   });
 
-  it("keeps its key when the cluster has no room for it after an attempt in doubt", async () => {
+  it("keeps its key when the cluster has no capacity for it after an attempt in doubt", async () => {
     const fake = await node(inTurn(breakOff, refuse(503, "OVERLOADED", "not-applied"), acceptPut));
     await clientOf([fake.endpoint]).put("a", "1");
     const keys = keysOf(fake);
@@ -229,14 +229,14 @@ describe("a write of the client", () => {
     expect(new Set(keys).size).to.equal(1);
   });
 
-  it("without a key goes on when it certainly was not applied", async () => {
+  it("without a key is retried when it certainly was not applied", async () => {
     const refusing = await node(refuse(503, "NO_LEADER", "not-applied"));
     const fake = await node(acceptPut);
     const client = clientOf([refusing.endpoint, fake.endpoint], { repeatWrites: false });
     expect((await client.put("a", "1")).revision).to.equal(9);
   });
 
-  it("is unknown when one attempt is, whatever the others were told", async () => {
+  it("is unknown when one attempt is, whatever the other attempts returned", async () => {
     const fake = await node(inTurn(breakOff, refuse(503, "NO_LEADER", "not-applied")));
     const error = await errorFrom(clientOf([fake.endpoint], { timeoutMs: 300 }).put("a", "1"));
     expect(error).to.include({ code: "CONNECTION_LOST", outcome: "unknown" });
@@ -251,13 +251,13 @@ describe("a write of the client", () => {
     expect(error).to.include({ code: "PRECONDITION_FAILED", outcome: "not-applied" });
   });
 
-  it("gives up a silent node in time, with an unknown outcome", async () => {
+  it("gives up on a silent node in time, with an unknown outcome", async () => {
     const silent = await node(() => undefined);
     const error = await errorFrom(clientOf([silent.endpoint], { timeoutMs: 50 }).put("a", "1"));
     expect(error).to.include({ code: "TIMEOUT", outcome: "unknown" });
   });
 
-  it("is told in the program's words what a node refuses", async () => {
+  it("reports a node's rejection in the program's own terms", async () => {
     const fake = await node((_, response) => {
       response.writeHead(422, { "content-type": "application/problem+json" });
       const detail = "this Idempotency-Key was sent with another request; the body is too large";
@@ -269,7 +269,7 @@ describe("a write of the client", () => {
     );
   });
 
-  it("knows what a proxy refuses by its status", async () => {
+  it("recognizes a proxy's rejection by its status", async () => {
     for (const [status, code] of [
       [401, "UNAUTHENTICATED"],
       [403, "FORBIDDEN"],
@@ -280,7 +280,7 @@ describe("a write of the client", () => {
     }
   });
 
-  it("calls an answer that it does not understand INTERNAL, outcome unknown", async () => {
+  it("reports an unintelligible response as INTERNAL, outcome unknown", async () => {
     const fake = await node((_, response) => {
       response.writeHead(418).end("<html>");
     });
@@ -288,7 +288,7 @@ describe("a write of the client", () => {
     expect(error).to.include({ code: "INTERNAL", outcome: "unknown" });
   });
 
-  it("of members goes out once, and without a key", async () => {
+  it("that changes members is sent once, without a key", async () => {
     const fake = await node(breakOff);
     const error = await errorFrom(clientOf([fake.endpoint]).members.remove("n1"));
     expect(error).to.include({ code: "CONNECTION_LOST", outcome: "unknown" });

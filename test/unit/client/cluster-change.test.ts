@@ -1,6 +1,6 @@
 /**
  * @module
- * A client whose endpoint begins to answer for another cluster, at moments that only a fake node can choose.
+ * A client whose endpoint starts to serve another cluster, at times that only a fake node can choose.
  */
 
 import type { ServerResponse } from "node:http";
@@ -80,7 +80,7 @@ describe("a client whose cluster changes", () => {
     expect(await failureOf(items.next())).to.include({ code: "COMPACTED" });
   });
 
-  it("is not set back by a response that was in flight during the change", async () => {
+  it("is not reverted by a response that was in flight during the change", async () => {
     let late: ServerResponse | undefined;
     const respond = ({ path }: Asked, response: ServerResponse): void => {
       if (path.startsWith("/key/late")) late = response;

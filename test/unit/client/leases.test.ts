@@ -1,6 +1,6 @@
 /**
  * @module
- * Leases as the client asks for them: paths, bodies, answers, pages.
+ * The client's lease requests: paths, bodies, responses and pages.
  */
 
 import { expect } from "chai";

@@ -1,6 +1,6 @@
 /**
  * @module
- * Listings: pages with their cursors, and streams that go on where they broke off.
+ * Listings: pages with cursors, and streams that resume after an interruption.
  */
 
 import type { ServerResponse } from "node:http";
@@ -81,7 +81,7 @@ describe("a listing of the client", () => {
     expect(node.asked[0]?.headers.accept).to.equal("application/x-ndjson");
   });
 
-  it("goes on behind the last item as of the same revision when the stream breaks off", async () => {
+  it("resumes after the last item, at the same revision, when the stream is interrupted", async () => {
     let streams = 0;
     await begin((_, response) => {
       streams += 1;
@@ -93,7 +93,7 @@ describe("a listing of the client", () => {
     );
   });
 
-  it("goes on before the last item when it runs backwards", async () => {
+  it("resumes before the last item in descending order", async () => {
     let streams = 0;
     await begin((_, response) => {
       streams += 1;
@@ -103,7 +103,7 @@ describe("a listing of the client", () => {
     expect(node.asked[1]?.path).to.contain("/keys?start=a&end=b&values=false&order=desc&");
   });
 
-  it("fails when it brings nothing again and again, and at once when it is refused", async () => {
+  it("fails after repeated attempts without progress, and at once when it is rejected", async () => {
     await begin((_, response) => stream(response, [], false));
     const broken = await namesIn(client.keys({ prefix: "" })).catch((cause: unknown) => cause);
     expect(broken).to.be.instanceOf(BalsaError).and.include({ code: "CONNECTION_LOST" });

@@ -21,7 +21,7 @@ describe("the members, as a client changes them", () => {
     await node.close();
   });
 
-  it("are listed with what the leader knows of each, and without", async () => {
+  it("are listed with and without the leader's view of each", async () => {
     const members = [
       { ...n4, matchIndex: 7, healthy: true },
       { ...n4, id: "n5", joining: true, matchIndex: null, healthy: false },
@@ -47,7 +47,7 @@ describe("the members, as a client changes them", () => {
     ]);
   });
 
-  it("are refused with a code, and with an outcome", async () => {
+  it("are rejected with a code, and with an outcome", async () => {
     const { members } = await open((_, response) => problem(response, 409, "QUORUM_AT_RISK", "not-applied"));
     const failure = await members.remove("n1").then(
       () => null,

@@ -1,6 +1,6 @@
 /**
  * @module
- * A client that is asked for more calls at once than it sends at once.
+ * A client with more concurrent calls than its limit.
  */
 
 import type { ServerResponse } from "node:http";
@@ -15,7 +15,7 @@ const callsMax = 128;
 describe("a client with many calls at once", () => {
   let node: FakeNode;
   let client: BalsaClient;
-  /** Puts that the node has not answered yet. */
+  /** Puts that the node has not responded to yet. */
   let held: ServerResponse[];
   let isHolding: boolean;
   let heldMost: number;
@@ -55,7 +55,7 @@ describe("a client with many calls at once", () => {
     expect(node.asked.filter(({ method }) => method === "PUT")).to.have.length(500);
   });
 
-  it("renews leases meanwhile, and ends what waits in time, by its signal, and with the client", async () => {
+  it("renews leases meanwhile, and ends waiting calls on timeout, on their signal, and on close", async () => {
     const endOf = (call: Promise<unknown>): Promise<unknown> => call.catch((cause: unknown) => cause);
     const first = Array.from({ length: callsMax }, (_, at) => endOf(client.put(`${at}`, "x")));
     await held128();
@@ -64,7 +64,7 @@ describe("a client with many calls at once", () => {
     expect(await endOf(client.put("late", "x", { timeoutMs: 20 }))).to.include({
       code: "TIMEOUT",
       outcome: "not-applied",
-      message: 'put("late"): no time was left to ask a node: 128 other calls of this client were under way',
+      message: 'put("late"): timed out before the request was sent: 128 other calls of this client were in flight',
     });
     const reason = new Error("not needed any more");
     expect(await endOf(client.put("unwanted", "x", { signal: AbortSignal.abort(reason) }))).to.equal(reason);

@@ -31,7 +31,7 @@ describe("a backup of the client", () => {
     return Buffer.concat(pieces).toString();
   }
 
-  it("gives the bytes as they come, and their revision", async () => {
+  it("yields the bytes as they arrive, and their revision", async () => {
     await begin((_, response) => {
       response.writeHead(200, { "balsa-revision": "7" });
       response.write("one,", () => response.end("two"));
@@ -41,7 +41,7 @@ describe("a backup of the client", () => {
     expect(node.asked.map(({ path }) => path)).to.deep.equal(["/snapshot?level=linearizable", "/snapshot?level=stale"]);
   });
 
-  it("fails when it breaks off, when it is ended, and when it is refused", async () => {
+  it("fails when it is truncated, aborted or rejected", async () => {
     await begin((_, response) => {
       response.writeHead(200, { "balsa-revision": "7" });
       response.write("one,", () => response.destroy());

@@ -1,6 +1,6 @@
 /**
  * @module
- * Transactions over the wire: what goes out, what comes back, and which of them only read.
+ * Transactions over the wire: requests, responses, and which ones are read-only.
  */
 
 import { expect } from "chai";
@@ -46,7 +46,7 @@ const wire = {
 const record = { createRevision: 1, modRevision: 2, version: 2, lease: null };
 
 describe("a transaction of the client", () => {
-  it("goes out as the interface has it, and its results come back under the same names", async () => {
+  it("is sent in the API's format, and its results come back under the same names", async () => {
     await using node = disposable(
       await startFakeNode((_, response) =>
         answerJson(response, 200, {
@@ -78,7 +78,7 @@ describe("a transaction of the client", () => {
     expect(nested).to.deep.equal({ txn: { succeeded: false, results: [{ delete: { deleted: 0 } }] } });
   });
 
-  it("that only reads takes a level and no key", async () => {
+  it("that is read-only has a read level and no idempotency key", async () => {
     await using node = disposable(
       await startFakeNode((_, response) => answerJson(response, 200, { succeeded: true, revision: 8, results: [] })),
     );
@@ -96,7 +96,7 @@ describe("a transaction of the client", () => {
     expect(await client.txn(writing)).to.deep.equal({ succeeded: true, revision: 8, results: null });
   });
 
-  it("is known to only read by all its branches", () => {
+  it("is read-only only if all its branches are", () => {
     expect(isReadOnly({ else: [{ txn: { then: [{ range: { prefix: "" } }] } }] })).to.equal(true);
     expect(isReadOnly({ else: [{ txn: { else: [{ delete: { prefix: "" } }] } }] })).to.equal(false);
   });

@@ -1,6 +1,6 @@
 /**
  * @module
- * The client's watch against nodes that break off, repeat themselves, lag, keep silent and refuse.
+ * The client's watch against nodes that disconnect, repeat events, lag, stay silent and reject.
  */
 
 import type { ServerResponse } from "node:http";
@@ -44,7 +44,7 @@ describe("the client's watch", () => {
     readonly client: BalsaClient;
   }
 
-  /** Each stream as the next of the list says, and silent ones after that. */
+  /** Serves each stream with the next function in the list, and silent streams after that. */
   function streams(...bodies: readonly ((response: ServerResponse) => void)[]): Respond {
     let at = 0;
     return (_, response) => bodies[at++]?.(begin(response));
@@ -72,7 +72,7 @@ describe("the client's watch", () => {
     await Promise.all(open.splice(0).map((one) => one.close()));
   });
 
-  it("gives puts and deletes with what was before, and asks for it", async () => {
+  it("requests and yields puts and deletes with previous values", async () => {
     const before = { key: "p/a", value: "old", modRevision: 3, ...record };
     const gone = `id: 7\nevent: delete\ndata: ${JSON.stringify({ key: "p/a", modRevision: 7, prev: before })}\n\n`;
     const { nodes, changes } = await watching([streams((response) => response.write(put("6", "p/a") + gone))], {
@@ -88,7 +88,7 @@ describe("the client's watch", () => {
     expect(resumedFrom(nodes)).to.deep.equal(["5"]);
   });
 
-  it("resumes in the middle of a command, and hands on nothing twice", async () => {
+  it("resumes in the middle of a command, and yields nothing twice", async () => {
     const { nodes, changes } = await watching([
       streams(
         (response) => response.write(put("6", "p/a") + put("7.1", "p/b"), () => response.destroy()),
@@ -101,7 +101,7 @@ describe("the client's watch", () => {
     expect(resumedFrom(nodes)).to.deep.equal([undefined, "7.1"]);
   });
 
-  it("forgets an event that broke off before its end", async () => {
+  it("discards a truncated event", async () => {
     const { nodes, changes } = await watching([
       streams(
         (response) => response.write(`${put("6", "p/a")}id: 7\nevent: put\ndata: {`, () => response.destroy()),
@@ -112,7 +112,7 @@ describe("the client's watch", () => {
     expect(resumedFrom(nodes)).to.deep.equal([undefined, "6"]);
   });
 
-  it("resumes from where the node began it, although nothing has come yet", async () => {
+  it("resumes from the node's start revision, even if no event has arrived", async () => {
     const { nodes, changes } = await watching([
       streams(
         (response) => response.destroy(),
@@ -123,7 +123,7 @@ describe("the client's watch", () => {
     expect(resumedFrom(nodes)).to.deep.equal([undefined, "5"]);
   });
 
-  it("resumes from the progress that quiet streams tell", async () => {
+  it("resumes from the progress events of a quiet stream", async () => {
     const { nodes, changes } = await watching([
       streams(
         (response) => response.write(": alive\nid: 90\n\n", () => response.destroy()),
@@ -134,7 +134,7 @@ describe("the client's watch", () => {
     expect(resumedFrom(nodes)).to.deep.equal([undefined, "90"]);
   });
 
-  it("comes back for the rest after it lagged", async () => {
+  it("reconnects for the rest after it lagged", async () => {
     const lagged = 'id: 8\nevent: lagged\ndata: {"resume":8}\n\n';
     const { nodes, changes } = await watching([
       streams(
@@ -146,7 +146,7 @@ describe("the client's watch", () => {
     expect(resumedFrom(nodes)).to.deep.equal([undefined, "8"]);
   });
 
-  it("goes on at another node when one is shutting down or gone", async () => {
+  it("continues on another node when one is shutting down or gone", async () => {
     const { nodes, changes } = await watching([
       (_, response) => problem(response, 503, "SHUTTING_DOWN", "not-applied"),
       streams((response) => response.write(put("6", "p/a"))),
@@ -165,7 +165,7 @@ describe("the client's watch", () => {
     expect(nodes[0]?.asked).to.have.length(1);
   });
 
-  it("fails when nobody serves it for longer than it has patience, and when its client is closed", async () => {
+  it("fails when no node serves it within its timeout, and when its client is closed", async () => {
     const client = new BalsaClient({ endpoints: [await unusedEndpoint()], timeoutMs: 50 });
     open.push(client);
     const impatient = client.watch({ key: "a" }, { patienceMs: 60 });

@@ -1,6 +1,6 @@
 /**
  * @module
- * How the client names its writes: by keys at first, by numbers of a session once the cluster has given it one.
+ * The client's request ids: idempotency keys at first, then sequence numbers once it has a write session.
  */
 
 import { expect } from "chai";
@@ -25,7 +25,7 @@ const accept: Respond = (_, response) => {
   response.writeHead(204, { etag: '"7"', "balsa-revision": "9", "balsa-deleted": "1" }).end();
 };
 
-/** A node that opens sessions `s1`, `s2` and so on, and answers writes as `onWrite` does. */
+/** A node that opens sessions `s1`, `s2` and so on, and handles writes with `onWrite`. */
 async function node(onWrite: Respond, onOpen?: Respond): Promise<FakeNode> {
   let opened = 0;
   const fake = await startFakeNode((asked, response) => {
@@ -43,7 +43,7 @@ function clientOf(endpoints: readonly string[], options: Partial<ClientOptions> 
   return client;
 }
 
-/** Of each write that was asked: its place in a session, or that it had a key. */
+/** For each recorded write: its position in a session, or that it had a key. */
 function namesOf({ asked }: FakeNode): string[] {
   return asked
     .filter(({ path }) => path !== "/session")
@@ -56,7 +56,7 @@ function openings({ asked }: FakeNode): number {
   return asked.filter(({ path }) => path === "/session").length;
 }
 
-/** Writes until the client has a new session, and forgets what was asked until then. */
+/** Writes until the client has a new session, and clears the recorded requests. */
 async function withSession(client: BalsaClient, fake: FakeNode): Promise<void> {
   (fake.asked as Asked[]).length = 0;
   while (!namesOf(fake).some((name) => name.startsWith("s"))) await client.put("a", "1");
@@ -87,7 +87,7 @@ afterEach(async () => {
   await Promise.all(open.splice(0).map((one) => one.close()));
 });
 
-describe("the names that a client gives its writes", () => {
+describe("the request ids of a client's writes", () => {
   it("are keys at first, and then numbers of one session, each with the lowest awaited one", async () => {
     const fake = await node(accept);
     const client = clientOf([fake.endpoint]);
@@ -104,7 +104,7 @@ describe("the names that a client gives its writes", () => {
     expect(openings(fake)).to.equal(0);
   });
 
-  it("stay keys where the cluster has no sessions, and it is not asked again at once", async () => {
+  it("stay keys when the cluster has no sessions, which is not checked again at once", async () => {
     const fake = await node(accept, (_, response) => problem(response, 404, "ROUTE_NOT_FOUND", "not-applied"));
     const client = clientOf([fake.endpoint]);
     for (let write = 0; write < 3 * keyedWrites; write++) await client.put("a", "1");
@@ -112,7 +112,7 @@ describe("the names that a client gives its writes", () => {
     expect(openings(fake)).to.equal(1);
   });
 
-  it("stay keys where the field of sessions does not reach the nodes", async () => {
+  it("stay keys when the session header does not reach the nodes", async () => {
     const fake = await node(accept, ({ headers }, response) => {
       expect(headers["balsa-session"]).to.equal("new");
       problem(response, 400, "BAD_REQUEST", "not-applied");
@@ -122,14 +122,14 @@ describe("the names that a client gives its writes", () => {
     expect(namesOf(fake)).to.deep.equal(Array(3 * keyedWrites).fill("key"));
   });
 
-  it("are asked for once where browsers refuse the field, which looks like a lost connection", async () => {
+  it("stay keys after one attempt to open a session when a browser rejects the header, which looks like a lost connection", async () => {
     const fake = await node(accept, (_, response) => response.destroy());
     const client = clientOf([fake.endpoint]);
     for (let write = 0; write < 3 * keyedWrites; write++) await client.put("a", "1");
     expect(openings(fake)).to.equal(1);
   });
 
-  it("are those that the program gives, and none where it wants none", async () => {
+  it("are the program's own keys, or absent if it disables them", async () => {
     const fake = await node(accept);
     const client = clientOf([fake.endpoint]);
     await withSession(client, fake);
@@ -156,7 +156,7 @@ describe("the names that a client gives its writes", () => {
 describe("a session that the cluster has forgotten", () => {
   const expired = refusingOne((_, response) => problem(response, 410, "SESSION_EXPIRED", "unknown"));
 
-  it("fails no write that is sent for the first time: it goes at once under a key", async () => {
+  it("fails no first attempt of a write: it is sent at once with a key", async () => {
     const fake = await node(expired.respond);
     const client = clientOf([fake.endpoint], { roundsMax: 1 });
     await withSession(client, fake);
@@ -168,7 +168,7 @@ describe("a session that the cluster has forgotten", () => {
     expect(namesOf(fake)).to.deep.equal(["s2; number=2; awaited=2"]);
   });
 
-  it("is left where a node knows of no sessions, as after a restore: it takes the write under a key", async () => {
+  it("is abandoned when a node has no sessions, as after a restore, and the write is sent with a key", async () => {
     const stale = refusingOne((_, response) => problem(response, 503, "TOO_STALE", "not-applied"));
     const fake = await node(stale.respond);
     const client = clientOf([fake.endpoint], { roundsMax: 1 });
@@ -181,7 +181,7 @@ describe("a session that the cluster has forgotten", () => {
     expect(namesOf(fake)).to.deep.equal(["s2; number=2; awaited=2"]);
   });
 
-  it("leaves the outcome of a write open that may have been applied before", async () => {
+  it("leaves the outcome unknown for a write that may have been applied before", async () => {
     const fake = await node(expired.respond);
     const doubtful = refusingOne((_, response) => {
       expired.arm();
@@ -192,14 +192,14 @@ describe("a session that the cluster has forgotten", () => {
     await withSession(client, first);
     doubtful.arm();
     const error = await errorFrom(client.put("a", "1"));
-    // A program knows nothing of sessions: it is told what it was told before there were any.
+    // Programs know nothing of sessions, so they get the same error as before sessions existed.
     expect(error).to.include({ code: "CONNECTION_LOST", outcome: "unknown" });
     expect(namesOf(fake)).to.deep.equal(["s1; number=2; awaited=2"]);
   });
 });
 
-describe("a write that the cluster has no room to remember", () => {
-  it("goes under a key, and then without one", async () => {
+describe("a write that the cluster has no capacity to record", () => {
+  it("is sent with a key, and then without one", async () => {
     let refusals = 0;
     const fake = await node((asked, response) => {
       if (refusals === 0) return accept(asked, response);
@@ -215,7 +215,7 @@ describe("a write that the cluster has no room to remember", () => {
 });
 
 describe("a session of the client", () => {
-  it("has as many numbers at once as the cluster takes", () => {
+  it("has at most as many numbers in flight as the cluster accepts", () => {
     expect(sessionNumbersMax).to.equal(acceptedMax);
     const session = new WriteSession("s");
     const stuck = session.take();
@@ -230,7 +230,7 @@ describe("a session of the client", () => {
     expect(session.placeOf(session.take())).to.equal("s; number=4097; awaited=4097");
   });
 
-  it("is followed by another when one write is awaited for too long", async () => {
+  it("is replaced when one write is pending for too long", async () => {
     let opened = 0;
     const names = new WriteNames(() => Promise.resolve(`s${++opened}`));
     const settled = async (): Promise<string> => {

@@ -7,7 +7,7 @@ const files = { cert: "node.pem", key: "node.key", ca: "ca.pem" };
 const loopback = ["127.0.0.1:0", "127.3.2.1:0", "localhost:0", "[::1]:0"];
 const outside = ["10.0.0.1:0", "0.0.0.0:0", "[::]:0", "n1.example:0"];
 
-/** Whether a node may listen there; what others are told is not looked at. */
+/** Whether a node may listen at these addresses. Advertised addresses are not checked. */
 function isTaken(options: StartOptions): boolean {
   const told = { advertiseHttp: "n1.example:8091", advertiseRaft: "n1.example:9091" };
   const complete = { http: "127.0.0.1:0", raft: "127.0.0.1:0", insecure: false, ...told, ...options } as NodeOptions;
@@ -25,7 +25,7 @@ describe("where a node may listen", () => {
     for (const address of loopback) expect(isTaken({ http: address, raft: address }), address).equal(true);
   });
 
-  it("is anywhere when an open port is meant", () => {
+  it("is anywhere when an unprotected port is explicitly allowed", () => {
     for (const address of outside)
       expect(isTaken({ http: address, raft: address, insecure: true }), address).equal(true);
   });

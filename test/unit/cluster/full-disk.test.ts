@@ -7,14 +7,14 @@ import { isForWantOfSpace, spaceIn } from "../../../src/cluster/heal/full-disk.t
 const ended = (name: string, message: string): ActorEndedError =>
   new ActorEndedError("log", { name, message, stack: "" });
 
-describe("a node that ended on a full disk", () => {
-  it("is told from one whose disk fails, and from one that has lost data", () => {
+describe("a node that stopped on a full disk", () => {
+  it("is distinguished from one whose disk fails, and from one that has lost data", () => {
     expect(isForWantOfSpace(ended("StorageError", "cannot write /data/log: ENOSPC"))).to.equal(true);
     expect(isForWantOfSpace(ended("StorageError", "cannot write /data/log: EIO"))).to.equal(false);
     expect(isForWantOfSpace(ended("LostDataError", "the log is gone: ENOSPC"))).to.equal(false);
   });
 
-  it("is started again where there is space, and waits no longer than it is wanted", async () => {
+  it("restarts when there is space, and stops waiting when it is aborted", async () => {
     const said: string[] = [];
     const say = (message: string): void => void said.push(message);
     await spaceIn(tmpdir(), new AbortController().signal, say, 1);

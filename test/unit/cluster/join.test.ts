@@ -39,7 +39,7 @@ describe("joining", () => {
     for (const server of servers.splice(0)) server.close().closeAllConnections();
   });
 
-  it("asks again while another change is under way or no leader is known, and says each reason once", async () => {
+  it("retries while another change is pending or no leader is known, and logs each reason once", async () => {
     const answers = [
       [409, { code: "CONFIG_CHANGE_PENDING", detail: "another change" }],
       [409, { code: "CONFIG_CHANGE_PENDING", detail: "another change" }],
@@ -57,7 +57,7 @@ describe("joining", () => {
     expect(reasons).to.deep.equal(["another change", "no leader"]);
   });
 
-  it("says that it waits while nobody answers", async function () {
+  it("logs that it waits while no node responds", async function () {
     this.timeout(20_000);
     let answer: () => void = () => undefined;
     const url = await listen((_, response) => {
@@ -68,10 +68,10 @@ describe("joining", () => {
       reasons.push(why);
       answer();
     });
-    expect(reasons.join()).to.match(/has not answered yet: this node is catching up, or the cluster has no leader$/);
+    expect(reasons.join()).to.match(/has not responded yet: this node is catching up, or the cluster has no leader$/);
   });
 
-  it("gives up when the cluster refuses for good, with its words", async () => {
+  it("gives up on a permanent rejection, with the cluster's message", async () => {
     const url = await listen((_, response) => {
       response.writeHead(409).end(JSON.stringify({ code: "MEMBER_EXISTS", detail: "n2 lives elsewhere" }));
     });
@@ -80,7 +80,7 @@ describe("joining", () => {
     expect(String(failure)).to.contain("n2 lives elsewhere");
   });
 
-  it("ends at once, with its request, when it is abandoned", async () => {
+  it("ends at once and aborts its request when it is cancelled", async () => {
     const abandon = new AbortController();
     let gone: Promise<unknown> = Promise.resolve();
     const url = await listen((incoming) => {
@@ -91,7 +91,7 @@ describe("joining", () => {
     await gone;
   });
 
-  it("waits for a node that is not up yet, and says each reason", async () => {
+  it("waits for a node that is not up yet, and logs each reason", async () => {
     const early = createServer().listen(0, "127.0.0.1");
     await once(early, "listening");
     const address = early.address();
@@ -112,7 +112,7 @@ describe("joining", () => {
     });
     expect(clusterId).to.equal("c1");
     expect(lines).to.have.length(3);
-    expect(lines[0]).to.match(/^no node answers at http:.*ECONNREFUSED.*trying again$/);
+    expect(lines[0]).to.match(/^no node responds at http:.*ECONNREFUSED.*trying again$/);
     expect(lines[2]).to.include("status 503");
   });
 
@@ -122,14 +122,14 @@ describe("joining", () => {
     expect(await clusterIdAt(plainCalls, url, () => undefined)).to.equal("c1");
   });
 
-  it("ends the wait when its signal says so, with the reason", async () => {
+  it("ends the wait on its signal, with the signal's reason", async () => {
     const end = new AbortController();
     const failure = await failureOf(clusterIdAt(plainCalls, "http://127.0.0.1:1", () => end.abort(), end.signal));
     expect(failure).to.be.instanceOf(StartError);
-    expect(String(failure)).to.match(/no node answered at http:\/\/127\.0\.0\.1:1,.*ECONNREFUSED/);
+    expect(String(failure)).to.match(/no node responded at http:\/\/127\.0\.0\.1:1,.*ECONNREFUSED/);
   });
 
-  it("waits for nothing where something else answers, or where nobody can be asked", async () => {
+  it("does not wait when another kind of server responds, or no request is possible", async () => {
     const web = await listen((_, response) => response.writeHead(404).end("not here"));
     const silent = (): void => undefined;
     expect(String(await failureOf(clusterIdAt(plainCalls, web, silent)))).to.contain(

@@ -28,7 +28,7 @@ describe("the launcher's log as JSON", () => {
     ]);
   });
 
-  it("ends a node's lines at line ends alone, however they are cut into pieces", async () => {
+  it("splits a node's output only at line ends, however it is chunked", async () => {
     const lines: string[] = [];
     const output = new PassThrough();
     onOutputLine(output, (line) => lines.push(line));

@@ -25,7 +25,7 @@ const n1 = makeNodeCertificate(nodes, "n1");
 const n2 = makeNodeCertificate(nodes, "n2");
 const limits = { timeoutMs: 5_000 };
 
-/** Of n1: what its two ports have. */
+/** The calls of n1, with these TLS modes on its two ports. */
 function callsWith(http: TlsMode, peer: TlsMode = http, token?: string): NodeCalls {
   const credentials = { cert: n1.cert, key: n1.key, ca: nodes.cert };
   const by = (mode: TlsMode): PortTls => (mode === "off" ? { mode } : { mode, credentials });
@@ -39,7 +39,7 @@ describe("a node's calls to nodes", () => {
     for (const server of servers.splice(0)) server.close();
   });
 
-  /** Gives `host:port`. */
+  /** Returns `host:port`. */
   async function listening(server: Server): Promise<string> {
     servers.push(server);
     server.listen(0, "127.0.0.1");
@@ -54,7 +54,7 @@ describe("a node's calls to nodes", () => {
     return createSecureServer({ cert, key, ca: nodes.cert, requestCert: true, rejectUnauthorized: false }, answer);
   }
 
-  it("are known by the node's certificate", async () => {
+  it("are authenticated by the node's certificate", async () => {
     const callers = new NodeCallers(nodes.cert);
     const address = await listening(
       secure(n2, ({ socket }, response) => response.end(JSON.stringify({ id: callers.idOf(socket) }))),
@@ -63,7 +63,7 @@ describe("a node's calls to nodes", () => {
     expect(answer).to.deep.equal({ status: 200, body: { id: "n1" }, url: `https://${address}` });
   });
 
-  it("go where only an address is known as this node's own port is asked", async () => {
+  it("use the scheme of this node's own port when only an address is known", async () => {
     const [closed, open] = [
       await listening(secure(n2)),
       await listening(createServer((_, response) => response.end())),
@@ -77,7 +77,7 @@ describe("a node's calls to nodes", () => {
     expect(await failureOf(urlOf("required", open)), "never in plain text").to.be.instanceOf(TlsCallError);
   });
 
-  it("ask a node with TLS that takes nothing else by now, where its URL is from before", async () => {
+  it("switch to TLS for a node that now requires it, although its URL is older", async () => {
     const closed = secure(n2, (_, response) => response.end('{"id":"n2"}'));
     const plain = createServer((_, response) => response.writeHead(400).end('{"code":"BAD_REQUEST"}'));
     const address = await listening(
@@ -91,7 +91,7 @@ describe("a node's calls to nodes", () => {
   });
 
   const wrongs: readonly (readonly [name: string, certificate: MadeCertificate, words: string])[] = [
-    ["of another authority", makeNodeCertificate(others, "n2"), "no authority that this node accepts has signed"],
+    ["from another CA", makeNodeCertificate(others, "n2"), "no CA that this node trusts has signed"],
     ["that has expired", makeCertificate({ name: "n2", issuer: nodes, fromDays: -3, toDays: -1 }), "has expired"],
     ["for another host", makeCertificate({ name: "x", issuer: nodes, hosts: ["x.example"] }), "is not for 127.0.0.1"],
   ];
@@ -110,7 +110,7 @@ describe("a node's calls to nodes", () => {
     expect((await callsWith("required").ask("GET", address, "/status", undefined, limits)).status).to.equal(200);
   });
 
-  it("bring the token to other nodes, and its own to this one alone", async () => {
+  it("send the node token to other nodes, and the local token only to this one", async () => {
     const address = await listening(
       createServer(({ headers }, response) => response.end(JSON.stringify({ sent: headers.authorization ?? "" }))),
     );
@@ -121,7 +121,7 @@ describe("a node's calls to nodes", () => {
     expect(await sent()).to.equal("Bearer own");
   });
 
-  it("take a peer that does not let this node in for one that may have a cluster", async () => {
+  it("assume that a peer that denies access may have a cluster", async () => {
     const found = (url: string): Promise<unknown> => failureOf(findCluster(plainCalls, [url], null));
     const refusals: readonly (readonly [status: number, body: object])[] = [
       [401, {}],
@@ -138,7 +138,7 @@ describe("a node's calls to nodes", () => {
       expect(String(failure)).to.include(`a cluster may be known at http://${address}`);
     }
     const closed = await listening(secure(n2));
-    expect(String(await found(`https://${closed}`))).to.include("no authority that this node accepts has signed");
+    expect(String(await found(`https://${closed}`))).to.include("no CA that this node trusts has signed");
     const gone = createServer();
     const address = await listening(gone);
     gone.close();
@@ -147,7 +147,7 @@ describe("a node's calls to nodes", () => {
   });
 });
 
-describe("the pause between two questions whether a node is ready", () => {
+describe("the pause between two readiness polls", () => {
   it("is short for a node that starts, and never long", () => {
     expect([0, 50, 500, 60_000].map(pollPauseMs)).to.deep.equal([10, 10, 50, 200]);
   });

@@ -9,14 +9,14 @@ import {
   readOpenFiles,
 } from "../../../src/cluster/host/open-files.ts";
 
-/** What a node may have open beside its own files. */
+/** The number of descriptors that a node may have open besides its own files. */
 function totalOf(bounds: ConnectionBounds): number {
   const { connectionsMax, refusedConnectionsMax, peerConnectionsMax, peerStrangersMax, cacheConnectionsMax } = bounds;
   return connectionsMax + 2 * refusedConnectionsMax + 2 * peerConnectionsMax + peerStrangersMax + cacheConnectionsMax;
 }
 
-describe("how many connections a node takes", () => {
-  it("is as stated where the limit of open files allows it", () => {
+describe("a node's connection limit", () => {
+  it("is as documented when the open file limit allows it", () => {
     for (const limit of [Number.POSITIVE_INFINITY, 1_048_576, 20_000]) {
       const files = { limit, open: 30, nodes: 1 };
       expect(boundsWithin(files)).to.deep.equal(fullBounds);
@@ -24,7 +24,7 @@ describe("how many connections a node takes", () => {
     }
   });
 
-  it("leaves room for the databases under every other limit, and says so", () => {
+  it("leaves descriptors for the databases under any lower limit, and reports that", () => {
     for (const limit of [256, 512, 1_024, 4_096, 10_240]) {
       for (const nodes of limit > 512 ? [1, 3] : [1]) {
         const files = { limit, open: 30, nodes };
@@ -37,11 +37,11 @@ describe("how many connections a node takes", () => {
     }
   });
 
-  it("lets a few in however low the limit is", () => {
+  it("admits a few connections however low the file limit is", () => {
     expect(boundsWithin({ limit: 64, open: 30, nodes: 3 }).connectionsMax).to.equal(16);
   });
 
-  it("is judged by the limit in force", () => {
+  it("is derived from the effective file limit", () => {
     const { limit, open } = readOpenFiles(1);
     expect(limit).to.be.above(open);
     expect(open).to.be.above(2);

@@ -8,7 +8,7 @@ import { cleansUp, temporaryDirectory } from "../storage/state/support.ts";
 
 const built = fileURLToPath(new URL("../../../src", import.meta.url));
 
-/** `threadEntry` of a package with these files in `dist`, each written at its second. */
+/** `threadEntry` for a package with these files in `dist`, each with its modification time in seconds. */
 async function entryWith(seconds: Readonly<Record<string, number>>): Promise<string> {
   const dist = join(await temporaryDirectory(), "dist");
   await cp(join(built, "base/errors"), join(dist, "src/base/errors"), { recursive: true });
@@ -32,13 +32,13 @@ describe("what a thread starts from", () => {
   const module = "workers/raft.js";
   const compiled = "workers/tsconfig.tsbuildinfo";
 
-  it("is its bundle, as packages have it, and as the whole build leaves it", async () => {
+  it("is its bundle in a package and after a full build", async () => {
     expect(await entryWith({ [bundle]: 1 })).to.equal(bundle);
     expect(await entryWith({ [module]: 1, [compiled]: 2, [bundle]: 3 })).to.equal(bundle);
     expect(await entryWith({ [module]: 1, [compiled]: 1, [bundle]: 1 })).to.equal(bundle);
   });
 
-  it("is its modules where only the compiler ran, or ran last: the bundle would be of another version", async () => {
+  it("is its modules when only the compiler ran, or ran last, since the bundle would be outdated", async () => {
     expect(await entryWith({ [module]: 1, [compiled]: 1 })).to.equal(module);
     expect(await entryWith({ [module]: 1, [bundle]: 2, [compiled]: 3 })).to.equal(module);
   });

@@ -9,7 +9,7 @@ import { renewVoteHold } from "../../../src/cluster/host/vote-hold.ts";
 import { fakeClocks } from "../../support/fake-clock.ts";
 import { untilTrue } from "../../support/until.ts";
 
-describe("the word that earlier processes of a directory have given", () => {
+describe("the vote hold of a directory's earlier processes", () => {
   const useFakeClock = fakeClocks();
   let directory: string;
   let file: string;
@@ -23,14 +23,14 @@ describe("the word that earlier processes of a directory have given", () => {
     await rm(directory, { recursive: true, force: true });
   });
 
-  it("is noted before one is given, and not at all without lease reads", async () => {
+  it("is stored before it applies, and not at all without lease reads", async () => {
     await renewVoteHold(file, 0);
     expect(existsSync(file)).to.equal(false);
     await renewVoteHold(file, 1000);
     expect(await readFile(file, "utf8")).to.equal("1000\n");
   });
 
-  it("is waited out by a process that gives another or none, and not by one that gives the same", async () => {
+  it("is waited out by a process with another hold or none, but not by one with the same", async () => {
     await writeFile(file, "300\n");
     const clock = useFakeClock();
     await renewVoteHold(file, 300);
@@ -49,7 +49,7 @@ describe("the word that earlier processes of a directory have given", () => {
     expect(existsSync(file)).to.equal(false);
   });
 
-  it("that cannot be read is not taken for none", async () => {
+  it("is not treated as absent when it cannot be read", async () => {
     await writeFile(file, "soon\n");
     const failure = await renewVoteHold(file, 1000).catch((cause: unknown) => cause);
     expect(failure).to.be.instanceOf(StorageError);

@@ -1,6 +1,6 @@
 /**
  * @module
- * Commands at random: few keys, few leases, times that move on and sometimes jump.
+ * Generators of random commands: few keys, few leases, and times that advance and sometimes jump.
  */
 
 import fc from "fast-check";
@@ -22,7 +22,7 @@ import { bytes, origin } from "./support.ts";
 const key: fc.Arbitrary<Uint8Array> = fc.constantFrom("a", "ab", "b", "ba", "c", "ÿ").map(bytes);
 const value: fc.Arbitrary<Uint8Array> = fc.constantFrom("", "1", "2", "a longer value").map(bytes);
 const ttlMs = fc.constantFrom(1000, 3000, 100_000);
-/** Ids as the first entries would grant them, and some that no entry does. */
+/** Ids that the first entries would grant, and some that no entry grants. */
 const leaseId = fc.oneof(
   { weight: 3, arbitrary: fc.constant(0) },
   { weight: 4, arbitrary: fc.integer({ min: 1, max: 24 }).map((index) => index * 128) },
@@ -84,7 +84,7 @@ export const transaction: fc.Arbitrary<Transaction> = transactionOf(
   ),
 );
 
-/** Only reads. */
+/** A read-only transaction. */
 export const reading: fc.Arbitrary<Transaction> = transactionOf(
   plainOperation.filter(({ kind }) => kind === "get" || kind === "range"),
 );
@@ -144,7 +144,7 @@ export const operation: fc.Arbitrary<Operation> = fc.oneof(
   },
 );
 
-/** Documents of tokens that may do everything, everything to keys, and nothing; and one that is of no token. */
+/** Encoded tokens that permit everything, all key operations, and nothing; and a value that is not a token. */
 const [adminToken, keysToken, uselessToken] = [
   { admin: true, prefixes: [] },
   { admin: false, prefixes: [bytes("")] },
@@ -162,12 +162,12 @@ const setting: fc.Arbitrary<Operation> = fc.record({
   value: fc.constantFrom(adminToken, adminToken, keysToken, keysToken, uselessToken, bytes("other"), null),
   expected: fc.constantFrom("any" as const, "any" as const, "absent" as const, "present" as const, 1, 2, 3),
 });
-/** Settings are made by the first commands of a log, so some of these tokens are there. */
+/** The first commands of a log create metadata items, so some of these tokens exist. */
 const principal: fc.Arbitrary<Principal> = fc.record({ token: settingName, index: fc.integer({ min: 1, max: 6 }) });
 
 const requestHash = fc.constantFrom(1, 1, 1, 2).map((byte) => new Uint8Array(16).fill(byte));
 const sessionId = fc.constantFrom(1, 2, 3, 4, 5, 6).map((byte) => new Uint8Array(16).fill(byte));
-/** Close to each other, so that writes come again, late, and in any order. */
+/** Close together, so that writes repeat, arrive late, and arrive in any order. */
 const place = fc
   .record({ awaited: fc.integer({ min: 1, max: 12 }), ahead: fc.integer({ min: 0, max: 5 }) })
   .map(({ awaited, ahead }): SessionPlace => ({ number: awaited + ahead, awaited }));
@@ -215,10 +215,10 @@ export const entries: fc.Arbitrary<MachineEntry[]> = fc.array(step, { maxLength:
   });
 });
 
-/** Sizes of batches, used over and over. */
+/** Batch sizes, used cyclically. */
 export const cuts: fc.Arbitrary<number[]> = fc.array(fc.integer({ min: 1, max: 9 }), { minLength: 1, maxLength: 8 });
 
-/** What a command of such a token is refused with, in the plainest words. */
+/** A naive model of authorization: the reason to reject a command with this token, or null. */
 export function judgeNaively(operation: Operation, token: string): "tokenRevoked" | "forbidden" | null {
   if (token === words(adminToken)) return null;
   if (token === words(keysToken))

@@ -1,6 +1,6 @@
 /**
  * @module
- * What the state machine ought to do, in the plainest words: everything in maps of strings, every state kept.
+ * A naive model of the state machine: everything in maps of strings, with every past state kept.
  */
 
 import type { Command, Condition, Operation } from "../../../src/kv/command.ts";
@@ -48,7 +48,7 @@ export interface ModelSetting {
   readonly index: number;
 }
 
-/** The state as it may be given up: what one command works on. */
+/** The working copy of the state for one command, which may be discarded. */
 interface Work {
   records: Map<string, ModelRecord>;
   leases: Map<number, ModelLease>;
@@ -75,7 +75,7 @@ export class Model {
   records: Map<string, ModelRecord> = new Map();
   leases: Map<number, ModelLease> = new Map();
   readonly sessions: Map<string, ModelSession> = new Map();
-  /** What a command with the token of this document is refused with; null for none. Set by tests that have tokens. */
+  /** The reason to reject a command with this encoded token, or null. Set by tests that use tokens. */
   judge: (operation: Operation, token: string) => "tokenRevoked" | "forbidden" | null = () => "tokenRevoked";
   readonly writeSessions: WriteSessionModel;
   /** By kind and name. */
@@ -90,7 +90,7 @@ export class Model {
     this.writeSessions = new WriteSessionModel(limits.sessionAgeMin);
   }
 
-  /** What the command's client is told; null for an entry without a command. */
+  /** The result for the command's client; null for an entry without a command. */
   apply(entry: MachineEntry): { result: Plain; revision: number } | null {
     this.index++;
     this.time = entry.time;
@@ -99,7 +99,7 @@ export class Model {
     return entry.kind === "command" ? this.#command(entry.command) : null;
   }
 
-  /** What a transaction that only reads is answered at a past revision. */
+  /** The result of a read-only transaction at a past revision. */
   looked(transaction: Transaction, revision: number): Plain {
     const work = { records: new Map(this.states[revision]), leases: new Map<number, ModelLease>(), changes: [] };
     return { kind: "txn", ...this.#transact(work, transaction, { keys: 0 }) };
@@ -198,7 +198,7 @@ export class Model {
       case "leaseExpire":
         return this.#endLease(work, operation);
       case "leasesExpire": {
-        // Those of the tests are few enough for one command.
+        // In tests, there are few enough for one command.
         const ended = operation.leases.map((due) => {
           if (!work.leases.has(due.leaseId)) return 0;
           return this.#endLease(work, { kind: "leaseExpire", ...due })["deleted"] as number;
@@ -337,7 +337,7 @@ export class Model {
   }
 }
 
-/** Bytes as a string of the same order. */
+/** Bytes as a string that sorts in the same order. */
 export function words(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString("latin1");
 }
@@ -359,7 +359,7 @@ function holds(compare: Compare, record: ModelRecord | undefined): boolean {
   return compare.operator === "<" ? found < operand : found > operand;
 }
 
-/** Tries every way through the transaction. */
+/** Tries every path through the transaction. */
 function changesTwice(transaction: Transaction): boolean {
   const top = "\uffff";
   return waysThrough(transaction).some((way) =>

@@ -4,7 +4,7 @@ import { describe, it } from "mocha";
 import { isAllowed, outside, type Rights } from "../../../src/kv/permission.ts";
 import type { KeyRange } from "../../../src/kv/rows/keys.ts";
 
-/** All strings of three letters up to length 3, in order, with the ends of the alphabet among them. */
+/** All strings of up to three letters, in order. The letters include the lowest and the highest byte. */
 const letters = [0x00, 0x61, 0xff];
 const keys = [1, 2, 3]
   .flatMap((length) => wordsOf(length))
@@ -27,8 +27,8 @@ function isWithin(key: readonly number[], { from, to }: KeyRange): boolean {
   return Buffer.compare(bytes, from) >= 0 && (to === null || Buffer.compare(bytes, to) < 0);
 }
 
-describe("the right to a range", () => {
-  it("is there when every key that can be in it has one of the prefixes, and else never", () => {
+describe("permission for a range", () => {
+  it("is granted if and only if every possible key in it has one of the prefixes", () => {
     fc.assert(
       fc.property(fc.array(word, { minLength: 1, maxLength: 5 }), range, (prefixes, asked) => {
         const inside = keys.filter((key) => isWithin(key, asked));
@@ -36,7 +36,7 @@ describe("the right to a range", () => {
           prefixes.some((prefix) => prefix.every((letter, at) => key[at] === letter)),
         );
         const allowed = isAllowed({ kind: "read", range: asked }, rightsTo(prefixes));
-        // Between two of these keys there are others, so a range may be refused for a key that is not among them.
+        // Other keys lie between these, so a range may be denied because of a key that is not listed.
         if (allowed) expect(isEach).to.equal(true);
         const isOne = prefixes.some((prefix) => isWhole(prefix, asked));
         if (isOne) expect(allowed).to.equal(true);
@@ -45,7 +45,7 @@ describe("the right to a range", () => {
     );
   });
 
-  it("joins prefixes that lie side by side", () => {
+  it("joins adjacent prefixes", () => {
     const prefixes = ["a", "b", "c"].map((each) => Buffer.from(each));
     const whole = { from: Buffer.from("a1"), to: Buffer.from("d") };
     expect(isAllowed({ kind: "read", range: whole }, rightsTo(prefixes))).to.equal(true);
@@ -55,7 +55,7 @@ describe("the right to a range", () => {
   });
 });
 
-describe("what lies outside of prefixes", () => {
+describe("the complement of a set of prefixes", () => {
   it("is every key that has none of them, once and in order", () => {
     fc.assert(
       fc.property(fc.array(word, { maxLength: 5 }), (prefixes) => {
@@ -70,7 +70,7 @@ describe("what lies outside of prefixes", () => {
   });
 });
 
-/** Whether both ends have the prefix, and with them all in between. */
+/** Whether both ends of the range have the prefix, and therefore every key in between. */
 function isWhole(prefix: Uint8Array, { from, to }: KeyRange): boolean {
   const has = (bytes: Uint8Array): boolean => prefix.every((letter, at) => bytes[at] === letter);
   return prefix.length === 0 || (has(from) && to !== null && has(to));

@@ -1,12 +1,12 @@
 /**
  * @module
- * Values to be compared: bytes as strings, nothing left of the classes and prototypes of typed arrays.
+ * Normalizes values for comparison: bytes become strings, so the classes and prototypes of typed arrays do not matter.
  */
 
 import type { CurrentRecord } from "../../../src/kv/rows/record.ts";
 import { type ModelRecord, words } from "./model.ts";
 
-/** Deeply, with bytes as strings of the same order. */
+/** Converts deeply. Bytes become strings that sort in the same order. */
 export function plain(value: unknown): unknown {
   if (value instanceof Uint8Array) return words(value);
   if (Array.isArray(value)) return value.map(plain);
@@ -14,7 +14,7 @@ export function plain(value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).map(([name, each]) => [name, plain(each)]));
 }
 
-/** The record as the model has it; null of a key that is not there. */
+/** The record in the model's form; null for a missing key. */
 export function modelRecord(record: CurrentRecord | null | undefined): ModelRecord | null {
   if (record?.kind !== "value") return null;
   const { value, createRevision, modRevision, version, leaseId } = record;

@@ -3,7 +3,7 @@ import { describe, it } from "mocha";
 import { resultFromWire, resultToWire } from "../../../src/kv/result.ts";
 
 describe("results on the wire", () => {
-  it("come back as they went", () => {
+  it("survive a round trip", () => {
     const results = [
       { kind: "put", modRevision: 4 },
       { kind: "deleted", deleted: 0 },
@@ -13,7 +13,7 @@ describe("results on the wire", () => {
     for (const result of results) expect(resultFromWire(resultToWire(result))).to.deep.equal(result);
   });
 
-  it("are refused when they are none", () => {
+  it("are rejected if they are malformed", () => {
     expect(() => resultFromWire([99, 1])).to.throw(RangeError);
     expect(() => resultFromWire([1])).to.throw(RangeError);
   });

@@ -19,8 +19,8 @@ function namesIn(rows: Rows): string[] {
 const full = { kind: "settingRefused", reason: "full" };
 const made = { kind: "settingChanged", existed: false };
 
-describe("settings of the cluster", () => {
-  it("take no revision, and are listed by kind and name", () => {
+describe("cluster metadata items", () => {
+  it("use no revision, and are listed by kind and name", () => {
     const rows = new Rows();
     for (const name of ["b", "a", "ab"]) expect(change(rows, name, "1")).to.deep.equal(made);
     change(rows, "a", "1", "tokens");
@@ -30,7 +30,7 @@ describe("settings of the cluster", () => {
     expect(namesIn(rows)).to.deep.equal(["tokens a", "caches a", "caches b"]);
   });
 
-  it("are bounded in number, each kind by itself, and can always be made smaller or deleted", () => {
+  it("are limited in number per kind, and can always be shrunk or deleted", () => {
     const rows = new Rows({ ...machineLimits, settingsMax: 2 });
     change(rows, "a", "1");
     change(rows, "b", "1");
@@ -41,7 +41,7 @@ describe("settings of the cluster", () => {
     expect(change(rows, "c", "1")).to.deep.equal(made);
   });
 
-  it("are bounded in bytes", () => {
+  it("are limited in bytes", () => {
     const rows = new Rows({ ...machineLimits, settingsBytesMax: 10 });
     expect(change(rows, "a", "12345")).to.deep.equal(made);
     expect(change(rows, "b", "12345")).to.deep.equal(full);
@@ -50,12 +50,12 @@ describe("settings of the cluster", () => {
     expect(change(rows, "b", "1234")).to.deep.equal(made);
   });
 
-  it("are noticed when a bit of them has flipped", () => {
+  it("do not verify with a flipped bit", () => {
     for (const prefix of [rowPrefixes.setting, rowPrefixes.settingNames]) {
       const rows = new Rows();
       change(rows, "a", "1");
       for (const { key, value } of rows.rows.values()) if (key[0] === prefix) value[value.byteLength - 1] = 0xff;
-      expect(() => readSettings(rows, crc32)).to.throw("the checksum of a setting is wrong");
+      expect(() => readSettings(rows, crc32)).to.throw("the checksum of a metadata item is wrong");
     }
   });
 });

@@ -1,6 +1,6 @@
 /**
  * @module
- * The state machine over plain maps, and commands made short.
+ * The state machine on plain maps, and shorthands for commands.
  */
 
 import { crc32 } from "node:zlib";
@@ -35,15 +35,15 @@ export function text(of: Uint8Array): string {
   return new TextDecoder().decode(of);
 }
 
-/** What a batch is applied with, but for its rows read ahead and its trim. */
+/** The options for applying a batch, without `readAhead` and `trim`. */
 export function options(limits: MachineLimits = machineLimits): Omit<BatchOptions, "readAhead" | "trim"> {
   return { origin, crc32, codec: { encode, decode }, limits, changesMax: 4096, itemsPerStep: 2 };
 }
 
-/** Few, so that commands have to go on where rows were missing. */
+/** Small, so that commands must resume after missing rows are read. */
 const rowsAtOnce = 3;
 
-/** Does all steps at once. `read` gives all rows of a scan, in its order. */
+/** Runs all steps to completion. `read` returns all rows of a scan, in its order. */
 export function finished<Result>(
   steps: Steps<Result>,
   readAhead: ReadAhead = new ReadAhead(),
@@ -65,7 +65,7 @@ export class Rows implements RowReader {
   meta: StateMeta = emptyMeta;
   readonly limits: MachineLimits;
 
-  /** After so many changes of keys a batch ends. */
+  /** A batch ends after this many key changes. */
   readonly #changesMax: number;
 
   constructor(limits: MachineLimits = machineLimits, changesMax = 4096) {
@@ -84,7 +84,10 @@ export class Rows implements RowReader {
     }
   }
 
-  /** Applies all of them, in as many batches as the machine makes of them; results, rows and marks are those of all. */
+  /**
+   * Applies all entries, in as many batches as the machine needs. Returns the results, rows and state hashes of all
+   * batches.
+   */
   apply(entries: readonly MachineEntry[], trim: Trim | null = null): Pick<AppliedBatch, "rows" | "results" | "marks"> {
     const rows: RowChange[] = [];
     const marks: StateMark[] = [];
@@ -132,7 +135,7 @@ export class Rows implements RowReader {
     return records;
   }
 
-  /** As `current`, by keys as strings of their bytes. */
+  /** Like `current`, with the keys as Latin-1 strings. */
   currentByWords(): [string, CurrentRecord][] {
     return [...this.rows.values()]
       .filter(({ key }) => key[0] === rowPrefixes.current)

@@ -1,11 +1,11 @@
 /**
  * @module
- * What write sessions ought to do, in the plainest words: every outcome in a map, until its client awaits it no more.
+ * A naive model of write sessions: every outcome stays in a map until its client no longer awaits it.
  */
 
 import type { SessionPlace } from "../../../src/kv/command.ts";
 
-/** What a command was answered with, in plain values. */
+/** The result of a command, in plain values. */
 export interface ModelOutcome {
   readonly result: Readonly<Record<string, unknown>>;
   readonly revision: number;
@@ -39,7 +39,10 @@ export class WriteSessionModel {
     this.sessions.set(name, { awaited: 1, time, outcomes: new Map() });
   }
 
-  /** What the write is told. `refuse` is asked about one that was not executed before, and leaves no trace when it refuses. */
+  /**
+   * The outcome of the write. `reject` is called only for a write that has not been executed, and a rejection stores
+   * nothing.
+   */
   write(
     { name, hash, place }: { readonly name: string; readonly hash: string; readonly place: SessionPlace },
     time: number,

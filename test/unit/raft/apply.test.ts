@@ -6,8 +6,8 @@ import { CoreCluster } from "../../support/core-cluster.ts";
 import { bytesOfText } from "../../support/core-node.ts";
 import { clusterOf } from "../../support/witnesses.ts";
 
-describe("what is handed to the state machine", () => {
-  /** A leader alone that has committed 21 entries, of which only the newest are in memory. */
+describe("the entries that go to the state machine", () => {
+  /** A single-voter leader with 21 committed entries, of which only the newest are in memory. */
   function withTailOnDisk(): CoreCluster {
     const cluster = new CoreCluster(["a"], { applyingBytesMax: 120, tailBytesMax: 100 });
     cluster.elect("a");
@@ -19,7 +19,7 @@ describe("what is handed to the state machine", () => {
     return cluster;
   }
 
-  it("is read back as far as it is committed and not in memory, and no further", () => {
+  it("are read back only as far as they are committed and not in memory", () => {
     const cluster = withTailOnDisk();
     const a = cluster.node("a");
     const { log } = a.state;
@@ -35,7 +35,7 @@ describe("what is handed to the state machine", () => {
     expect(a.commands).to.deep.equal(Array.from({ length: 20 }, (_, text) => `${text}`));
   });
 
-  it("waits for more while fewer than 128 are ready, and no longer", () => {
+  it("are deferred while fewer than 128 are ready, and no longer", () => {
     for (const [ready, handedOn] of [
       [127, 0],
       [128, 128],
@@ -51,7 +51,7 @@ describe("what is handed to the state machine", () => {
     }
   });
 
-  it("waits for more while the disk writes others and fewer than 512 are ready, and no longer", () => {
+  it("are deferred while the disk writes others and fewer than 512 are ready, and no longer", () => {
     for (const [ready, handedOn, handedOnThen] of [
       [511, 0, 511],
       [512, 512, 0],
@@ -72,7 +72,7 @@ describe("what is handed to the state machine", () => {
     }
   });
 
-  it("does not wait for more when a read was granted here that has to see it", () => {
+  it("are not deferred if a read that was granted here must see them", () => {
     const cluster = new CoreCluster(["a", "b"]);
     cluster.elect("a");
     const b = cluster.node("b");
@@ -90,7 +90,7 @@ describe("what is handed to the state machine", () => {
     expect(collect(b.state, { patient: true }).apply.map(({ index }) => index)).to.deep.equal([2]);
   });
 
-  it("waits for more only while all of it is in memory, and is never read back for having waited", () => {
+  it("are deferred only while all are in memory, so deferring never causes a read from disk", () => {
     const cluster = new CoreCluster(["a", "b"], { tailBytesMax: 1000 });
     const a = cluster.elect("a");
     cluster.isolate("b");
@@ -110,7 +110,7 @@ describe("what is handed to the state machine", () => {
     expect(a.state.log.appliedIndex).to.be.above(80);
   });
 
-  it("goes back into its bound as it is applied, entry by entry", () => {
+  it("free their share of the limit as they are applied, entry by entry", () => {
     const cluster = withTailOnDisk();
     const a = cluster.node("a");
     const handedOn = a.applying.length;
@@ -124,28 +124,28 @@ describe("what is handed to the state machine", () => {
     expect(a.state.applying).to.deep.include({ bytes: 0, chunks: [] });
   });
 
-  it("is nothing of what was read before a tail was overwritten", () => {
+  it("include nothing that was read before a tail was overwritten", () => {
     const cluster = withTailOnDisk();
     const a = cluster.node("a");
     a.apply();
     cluster.turn(a);
     const [ask] = a.reads.splice(0);
     if (ask === undefined) throw new Error("it was asked for");
-    // The log says that it starts above by now.
+    // The log reports that it now starts at a later index.
     a.step({ kind: "entriesRead", from: ask.from, entries: [] });
     cluster.turn(a);
     expect(a.applying).to.deep.equal([]);
     expect(a.reads, "it is asked again").to.have.length(1);
   });
 
-  it("has a change of members only when it cannot be forgotten that it is committed", () => {
+  it("include a membership change only once its commit cannot be forgotten", () => {
     const cluster = clusterOf(["a", "b", "c", "d"]);
     cluster.change("a", { steps: [{ kind: "remove", nodeId: "d" }], transition: "auto" });
     cluster.settle();
     const [a, b] = [cluster.node("a"), cluster.node("b")];
     for (const { disk } of [a, b]) expect(disk.witness?.committedChange).to.deep.equal({ term: 1, index: 3 });
     for (const node of cluster.nodes) node.crash();
-    // A power cut takes what the state has not synced. Two of the three members are back, and were no quorum before.
+    // A power cut loses the unsynced state. Two of the three members restart; they were no quorum before the change.
     for (const node of [a, b]) node.restart({ rebuilt: true });
     cluster.tick(40);
     expect(cluster.leaders).to.have.length(1);
@@ -153,8 +153,8 @@ describe("what is handed to the state machine", () => {
   });
 });
 
-describe("what was read back for the state machine and held back", () => {
-  it("is read again when a leader has overwritten its end meanwhile", () => {
+describe("entries that were read back for the state machine and held", () => {
+  it("are read again if a leader has overwritten their end meanwhile", () => {
     const b = new CoreCluster(["a", "b", "c"]).node("b");
     const entryOf = (term: number, index: number): Entry => {
       return { kind: "command", term, index, time: 0, command: bytesOfText(`${term}@${index}`) };
@@ -177,10 +177,10 @@ describe("what was read back for the state machine and held back", () => {
     };
     append(1, [], 1);
     b.collect();
-    // As if the state machine had no room.
+    // As if the state machine had no capacity.
     const { applying, options } = b.state;
     applying.bytes = options.applyingBytesMax;
-    // The answer to the look through the log that was found at the start: all three.
+    // The response to the startup scan of the log: all three entries.
     b.read();
     b.collect();
     append(

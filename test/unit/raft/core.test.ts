@@ -20,7 +20,7 @@ function saidWhileIdle(cluster: CoreCluster): readonly string[] {
 }
 
 describe("core", () => {
-  it("is pure: the same inputs make the same state and effects", () => {
+  it("is pure: the same inputs produce the same state and effects", () => {
     const runs = [1, 2].map(() => {
       const cluster = new CoreCluster(["a", "b", "c"]);
       cluster.tick(40);
@@ -33,7 +33,7 @@ describe("core", () => {
     expect(runs[0]).to.equal(runs[1]);
   });
 
-  it("gives every effect once", () => {
+  it("emits every effect once", () => {
     const cluster = new CoreCluster(["a"], compactsAll);
     const a = cluster.elect("a");
     cluster.propose("a", "x");
@@ -46,7 +46,7 @@ describe("core", () => {
     expect(a.collect().compactTo).to.equal(null);
   });
 
-  it("says once that its members have changed", () => {
+  it("reports a membership change once", () => {
     const cluster = new CoreCluster(["a"]);
     const a = cluster.elect("a");
     const step = { kind: "addLearner", nodeId: "b", member: memberOf("b", "learner") } as const;
@@ -59,7 +59,7 @@ describe("core", () => {
     expect(a.collect().configurationChanged).to.equal(false);
   });
 
-  it("frees what may be uncommitted as it is applied, and no more", () => {
+  it("releases uncommitted bytes as entries are applied, and no more", () => {
     const cluster = new CoreCluster(["a"], { uncommittedBytesMax: 160 });
     const a = cluster.elect("a");
     const propose = (proposalId: number): void => cluster.propose("a", "x".repeat(48), proposalId);
@@ -77,7 +77,7 @@ describe("core", () => {
     expect(a.proposals.refused).to.deep.equal([{ proposalId: 4, reason: "overloaded" }]);
   });
 
-  it("says nothing in an idle cluster but heartbeats, their answers, and a rare notice of how far members are", () => {
+  it("sends only heartbeats, their responses, and a rare notice of the members' positions in an idle cluster", () => {
     const said = saidWhileIdle(new CoreCluster(["a", "b", "c"]));
     expect([...new Set(said)].sort()).to.deep.equal(["heartbeatRequest", "heartbeatResponse", "witnessNotice"]);
     expect(
@@ -86,12 +86,12 @@ describe("core", () => {
     ).to.have.length(2);
   });
 
-  it("says nothing in an idle cluster of the first level but heartbeats and their answers", () => {
+  it("sends only heartbeats and their responses in an idle cluster of version 1", () => {
     const said = saidWhileIdle(new CoreCluster(["a", "b", "c"], { levelMax: 1 }, firstLevelOf(["a", "b", "c"])));
     expect([...new Set(said)].sort()).to.deep.equal(["heartbeatRequest", "heartbeatResponse"]);
   });
 
-  it("holds committed entries back for more to come under a leader, and not without one", () => {
+  it("defers committed entries for batching under a leader, but not without one", () => {
     const cluster = new CoreCluster(["a", "b", "c"]);
     cluster.elect("a");
     const { state } = cluster.node("b");
@@ -105,7 +105,7 @@ describe("core", () => {
     expect(collect(state, { patient: true }).apply.map(({ index }) => index)).to.deep.equal([state.log.commitIndex]);
   });
 
-  it("numbers writes from 1 without gaps, hard state alone being one", () => {
+  it("numbers writes from 1 without gaps, including writes of hard state alone", () => {
     const cluster = new CoreCluster(["a", "b", "c"]);
     const b = cluster.node("b");
     for (const term of [3, 4]) {
@@ -127,7 +127,7 @@ describe("core", () => {
     expect(b.collect().messages.map(({ kind }) => kind)).to.deep.equal(["heartbeatResponse", "heartbeatResponse"]);
   });
 
-  it("bounds what the state machine has to do", () => {
+  it("limits the state machine's backlog", () => {
     const cluster = new CoreCluster(["a"], { applyingBytesMax: 100 });
     const a = cluster.elect("a");
     for (let text = 0; text < 10; text += 1) cluster.propose("a", "x".repeat(20));
@@ -140,7 +140,7 @@ describe("core", () => {
     expect(a.collect().apply.length).to.be.greaterThan(0);
   });
 
-  it("hands on nothing more when exactly the bound is with the state machine", () => {
+  it("passes no more entries on when the backlog is exactly at the limit", () => {
     // Two commands of 20 bytes with their overhead.
     const cluster = new CoreCluster(["a"], { applyingBytesMax: 104 });
     const a = cluster.elect("a");
@@ -153,7 +153,7 @@ describe("core", () => {
     expect(a.collect().apply).to.have.length(1);
   });
 
-  it("shows its status, and a leader what it knows of the members", () => {
+  it("reports its status, and as leader the progress of its members", () => {
     const cluster = new CoreCluster(["a", "b"]);
     cluster.elect("a");
     expect(statusOf(cluster.node("b").state)).to.include({ role: "follower", term: 1, leaderId: "a", commitIndex: 1 });
@@ -164,7 +164,7 @@ describe("core", () => {
     ]);
   });
 
-  it("a peer whose messages are lost is probed, and comes back", () => {
+  it("probes a peer whose messages are lost, until it recovers", () => {
     const cluster = new CoreCluster(["a", "b", "c"]);
     const a = cluster.elect("a");
     a.step({ kind: "peerUnreachable", peer: "b" });
@@ -174,7 +174,7 @@ describe("core", () => {
     expect(progressOf(a.state)[1]).to.include({ kind: "replicate", matchIndex: 2 });
   });
 
-  it("ends with a sentence when an invariant is broken", () => {
+  it("throws a readable error when an invariant is broken", () => {
     const { state } = new CoreCluster(["a", "b", "c"]).node("a");
     checkInvariants(state);
     state.log.commitIndex = 5;
@@ -185,14 +185,14 @@ describe("core", () => {
     expect(() => collect(state), "at the end of each turn").to.throw(sentence);
   });
 
-  it("ends with a sentence when it is given what it does not know", () => {
+  it("throws a readable error on an unknown input", () => {
     const a = new CoreCluster(["a", "b"]).node("a");
     const message = { kind: "unheardOf", from: "b", to: "a", term: 0 } as never;
     expect(() => a.step({ kind: "receive", message })).to.throw(RaftAssertionError);
     expect(() => a.step({ kind: "unheardOf" } as never)).to.throw(RaftAssertionError);
   });
 
-  it("takes no message that is meant for another", () => {
+  it("accepts no message that is addressed to another node", () => {
     const { state } = new CoreCluster(["a", "b", "c"]).node("a");
     const cluster = new CoreCluster(["a", "b", "c"]);
     const message = { kind: "heartbeatRequest", from: "c", to: "b", term: 3, leaderCommit: 0, readRound: 0 } as const;

@@ -8,12 +8,12 @@ import { type CoreNode, compactsAll, configurationOf } from "../../support/core-
 import { clusterOf, noticeTicks, restart, write } from "../../support/witnesses.ts";
 import { setBack } from "./rollback/support.ts";
 
-/** What the node says of itself in this turn. */
+/** The notes that the node logs in this step. */
 function notesOf(cluster: CoreCluster, id: string): readonly string[] {
   return cluster.turn(cluster.node(id)).notes;
 }
 
-/** Fills with all that the node says of itself from now on. */
+/** Returns an array that collects the node's notes from now on. */
 function listenTo(node: CoreNode): readonly string[] {
   const said: string[] = [];
   const collect = node.collect.bind(node);
@@ -26,7 +26,7 @@ function listenTo(node: CoreNode): readonly string[] {
 }
 
 describe("the notes of a node", () => {
-  it("say why it refuses a vote, and where both logs end", () => {
+  it("say why it denies a vote, and where both logs end", () => {
     const cluster = new CoreCluster(["a", "b", "c"]);
     cluster.elect("a");
     cluster.isolate("c");
@@ -42,7 +42,7 @@ describe("the notes of a node", () => {
     });
     const { lastIndex } = cluster.node("b").state.log;
     expect(notesOf(cluster, "b")).to.deep.equal([
-      `refuses c a vote for term ${term}: its own log, or one that it has acknowledged, goes further; ` +
+      `denies c a vote for term ${term}: its own log, or one that it has acknowledged, goes further; ` +
         `that log ends at 1 of term 1, this one at ${lastIndex} of term ${term - 1}`,
     ]);
   });
@@ -51,7 +51,7 @@ describe("the notes of a node", () => {
     ["preVoteRequest", "pre-vote"],
     ["requestVoteRequest", "vote"],
   ] as const) {
-    it(`say why it refuses a ${what} of an earlier term, or of a later one beside a leader`, () => {
+    it(`say why it denies a ${what} from an earlier term, or from a later one while it has a leader`, () => {
       const cluster = new CoreCluster(["a", "b", "c"]);
       cluster.elect("a");
       const { currentTerm, log } = cluster.node("b").state;
@@ -62,13 +62,13 @@ describe("the notes of a node", () => {
       }
       const ends = `that log ends at 1 of term 1, this one at ${log.lastIndex} of term ${currentTerm}`;
       expect(notesOf(cluster, "b")).to.deep.equal([
-        `refuses c a ${what} for term ${currentTerm - 1}: it is in term ${currentTerm}; ${ends}`,
-        `refuses c a ${what} for term ${currentTerm + 1}: it believes that a leads; ${ends}`,
+        `denies c a ${what} for term ${currentTerm - 1}: it is in term ${currentTerm}; ${ends}`,
+        `denies c a ${what} for term ${currentTerm + 1}: it believes that a leads; ${ends}`,
       ]);
     });
   }
 
-  it("say why it campaigns no more", () => {
+  it("say why it stops campaigning", () => {
     const cluster = new CoreCluster(["a", "b", "c"]);
     cluster.elect("a");
     cluster.isolate("c");
@@ -88,13 +88,13 @@ describe("the notes of a node", () => {
       return notesOf(cluster, "c");
     });
     expect(said).to.deep.equal([
-      "campaigns no more: b asks at the same time, and goes first",
-      `campaigns no more: a leads term ${currentTerm}`,
-      `campaigns no more: a speaks of term ${currentTerm + 1}`,
+      "stops campaigning: b campaigns at the same time, and has priority",
+      `stops campaigning: a leads term ${currentTerm}`,
+      `stops campaigning: a is in term ${currentTerm + 1}`,
     ]);
   });
 
-  it("say that it campaigns, and why it leads no more", () => {
+  it("say that it campaigns, and why it steps down", () => {
     const cluster = new CoreCluster(["a", "b", "c"]);
     cluster.elect("a");
     cluster.isolate("a");
@@ -106,9 +106,9 @@ describe("the notes of a node", () => {
       }
       cluster.settle();
     }
-    expect(said).to.include("a leads no more: no quorum was heard for 10 ticks");
+    expect(said).to.include("a steps down: no quorum has responded for 10 ticks");
     expect(
-      said.some((text) => /^[bc] hears no leader, and asks who would vote for it in term \d+$/.test(text)),
+      said.some((text) => /^[bc] has no leader, and requests pre-votes for term \d+$/.test(text)),
     ).to.equal(true);
   });
 });
@@ -118,7 +118,7 @@ describe("the notes of a node that does not campaign", () => {
     const cluster = new CoreCluster(["a", "b"], {}, configurationOf(["a"], ["b"]));
     cluster.elect("a");
     const said = listenTo(cluster.node("b"));
-    const line = "hears no leader, and does not campaign: it is no voter";
+    const line = "has no leader, and does not campaign: it is not a voter";
     for (const expected of [[line], [line, line]]) {
       cluster.isolate("b");
       cluster.tick(60);
@@ -128,7 +128,7 @@ describe("the notes of a node that does not campaign", () => {
     }
   });
 
-  it("say that it has given its word for a lease", () => {
+  it("say that it holds its vote for a lease", () => {
     const cluster = new CoreCluster(["a", "b", "c"], { voteHoldMs: 1000 });
     cluster.tick(40);
     const follower = cluster.nodes.find(({ state }) => state.role === "follower");
@@ -136,7 +136,7 @@ describe("the notes of a node that does not campaign", () => {
     // Its clock stands still.
     for (let tick = 0; tick < 40; tick += 1) follower.step({ kind: "tick" });
     expect(notesOf(cluster, follower.id)).to.deep.equal([
-      "hears no leader, and does not campaign: a leader's lease may still rest on its word",
+      "has no leader, and does not campaign: it holds its vote for a leader's lease",
     ]);
   });
 
@@ -151,7 +151,7 @@ describe("the notes of a node that does not campaign", () => {
     });
     expect(said).to.deep.equal([
       "does not take over from a: it campaigns already",
-      "does not take over from a: it is no voter",
+      "does not take over from a: it is not a voter",
     ]);
   });
 });
@@ -172,15 +172,15 @@ describe("the notes about a log that lacks entries", () => {
     ]);
   });
 
-  it("say that a member is probed because it has started anew", () => {
+  it("say that a member is probed because it has restarted", () => {
     const cluster = clusterOf();
     const said = listenTo(cluster.node("a"));
     restart(cluster, "c");
     cluster.tick(5);
-    expect(said).to.deep.equal(["probes the log of c: it has started anew, and may no longer hold entry 2"]);
+    expect(said).to.deep.equal(["probes the log of c: it has restarted, and may no longer hold entry 2"]);
   });
 
-  it("say once who remembers more of a disk that was set back", () => {
+  it("say once which node has recorded more data for a disk that was rolled back", () => {
     const cluster = clusterOf();
     const c = setBack(cluster, "c", () => {
       write(cluster, "new");
@@ -190,15 +190,15 @@ describe("the notes about a log that lacks entries", () => {
     restart(cluster, "c");
     cluster.tick(5);
     expect(said).to.deep.equal([
-      "votes and acknowledges no more: a remembers more of this disk; this log ends at 2 of term 1",
+      "stops voting and acknowledging: a has recorded more data for this disk; this log ends at 2 of term 1",
     ]);
   });
 
-  it("say that the only voter leads no more because another one leads", () => {
+  it("say that the only voter steps down because another node leads", () => {
     const cluster = clusterOf(["a"]);
     cluster.deliver({ kind: "heartbeatRequest", from: "b", to: "a", term: 2, leaderCommit: 0, readRound: 0 });
     expect(notesOf(cluster, "a")).to.deep.equal([
-      "leads no more: b contradicts what is committed here; this log ends at 2 of term 1",
+      "stops leading: b contradicts what is committed here; this log ends at 2 of term 1",
     ]);
   });
 });
@@ -212,7 +212,7 @@ function rejected(to = "a"): Message {
   return { kind: "appendEntriesRejected", from: "b", to, term: 1, prevLogIndex: 3, hint };
 }
 
-describe("acknowledgements of one turn", () => {
+describe("acknowledgements within one step", () => {
   for (const [what, messages, left] of [
     ["are one, the highest", [matched(3), matched(5), matched(5)], [matched(5)]],
     ["stay two when the later says less", [matched(5), matched(3)], [matched(5), matched(3)]],

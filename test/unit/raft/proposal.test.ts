@@ -4,8 +4,8 @@ import { wireIdsOfSeries } from "../../../src/raft/state.ts";
 import { CoreCluster } from "../../support/core-cluster.ts";
 import { bytesOfText } from "../../support/core-node.ts";
 
-describe("what a leader remembers of the proposals that were handed to it", () => {
-  it("is the last one of each of 1024 series, and no more however many processes come and go", () => {
+describe("a leader's record of forwarded proposals", () => {
+  it("holds the last proposal of each of 1024 series, however many processes come and go", () => {
     const cluster = new CoreCluster(["a", "b"]);
     const a = cluster.elect("a");
     const { lastIds } = a.state.takenForwards;

@@ -4,8 +4,8 @@ import { onConfigurationApplied } from "../../../src/raft/members/membership.ts"
 import { CoreCluster } from "../../support/core-cluster.ts";
 import { memberOf } from "../../support/core-node.ts";
 
-describe("a node that has led and does not any more", () => {
-  it("waits a whole election timeout, though its own campaign was an early one", () => {
+describe("a former leader", () => {
+  it("waits a full election timeout, even if its own campaign was an early one", () => {
     for (let seed = 0; seed < 5; seed += 1) {
       const cluster = new CoreCluster(["a", "b", "c"], { preVote: false, seed });
       cluster.elect("a");
@@ -22,7 +22,7 @@ describe("a node that has led and does not any more", () => {
     }
   });
 
-  it("leads again without what it had begun: no transfer, no overload, no standstill", () => {
+  it("leads again without leftover state: no transfer, no overload, no stall", () => {
     const cluster = new CoreCluster(["a", "b", "c"], { uncommittedBytesMax: 100 });
     const a = cluster.elect("a");
     cluster.isolate("a");
@@ -51,7 +51,7 @@ describe("a node that has led and does not any more", () => {
 });
 
 describe("a node that campaigns", () => {
-  it("gives up when it learns that it is no voter, and not when others change", () => {
+  it("gives up when it learns that it is not a voter, but not when other members change", () => {
     const b = new CoreCluster(["a", "b", "c"]).node("b");
     b.step({ kind: "campaign" });
     const { state } = b;
@@ -64,7 +64,7 @@ describe("a node that campaigns", () => {
 });
 
 describe("a follower whose leader's connection was reset", () => {
-  it("waits from then on, 1 to 3 ticks", () => {
+  it("waits 1 to 3 ticks from the reset", () => {
     const cluster = new CoreCluster(["a", "b", "c"]);
     cluster.elect("a");
     const b = cluster.node("b");

@@ -4,7 +4,7 @@ import { becomeSnapshot, type Progress } from "../../../src/raft/replication/pro
 import { CoreCluster } from "../../support/core-cluster.ts";
 import { type CoreNode, noSnapshot } from "../../support/core-node.ts";
 
-/** Alone, with eleven entries applied. */
+/** A single voter with eleven entries applied. */
 function withElevenEntries(trailingEntries: number): CoreNode {
   const cluster = new CoreCluster(["a"], { trailingEntries });
   const a = cluster.elect("a");
@@ -15,7 +15,7 @@ function withElevenEntries(trailingEntries: number): CoreNode {
 }
 
 describe("a snapshot that was taken", () => {
-  it("lets all go that it covers but the trailing entries, and nothing when there is nothing more to go", () => {
+  it("compacts all that it covers except the trailing entries, and nothing if no more can be dropped", () => {
     for (const [trailingEntries, compactTo] of [
       [0, 11],
       [3, 8],
@@ -31,7 +31,7 @@ describe("a snapshot that was taken", () => {
     }
   });
 
-  it("leaves what a member needs that lags or is being sent a snapshot, within a bound, and while it is heard", () => {
+  it("retains, within a limit, the entries for an active member that lags or is being sent a snapshot", () => {
     for (const [case_, options, compactTo] of [
       ["within the bound", { laggardBytesMax: 1 << 20 }, 3],
       ["beyond it", { laggardBytesMax: 0 }, 13],
@@ -53,7 +53,7 @@ describe("a snapshot that was taken", () => {
     }
   });
 
-  it("is nothing new when one as new is known", () => {
+  it("is ignored if one at least as new is known", () => {
     const a = withElevenEntries(0);
     const newest = a.snapshot();
     a.collect();
@@ -66,7 +66,7 @@ describe("a snapshot that was taken", () => {
 });
 
 describe("a snapshot that arrives", () => {
-  it("is a word of the leader, whom a candidate follows and a follower waits for", () => {
+  it("counts as leader contact: a candidate becomes a follower, and a follower resets its timer", () => {
     for (const isCandidate of [true, false]) {
       const b = new CoreCluster(["a", "b", "c"], { preVote: false }).node("b");
       if (isCandidate) b.step({ kind: "campaign" });
@@ -89,7 +89,7 @@ describe("a snapshot that was sent", () => {
     return { a, ofB };
   }
 
-  it("is followed by what is behind it when it has arrived, and by a probe from before it when it has not", () => {
+  it("is followed by the next entries if it arrived, and by a probe from before it if it did not", () => {
     for (const [delivered, expected] of [
       [true, { kind: "probe", nextIndex: 2, installing: true, paused: true }],
       [false, { kind: "probe", nextIndex: 2, installing: false, paused: true }],
@@ -105,7 +105,7 @@ describe("a snapshot that was sent", () => {
     expect(ofB.nextIndex, "nothing of it is there").to.equal(1);
   });
 
-  it("changes nothing for a member that was not sent one, and for who is none", () => {
+  it("changes nothing for a member that was not sent one, or for a non-member", () => {
     const { a, ofB } = sendingToB();
     const before = JSON.stringify(a.state.progress);
     for (const to of ["c", "z"]) a.step({ kind: "snapshotSent", to, delivered: true });

@@ -13,7 +13,7 @@ function voteRequest(term: number, leadershipTransfer = false): Message {
   return { kind: "requestVoteRequest", from: "c", to: "b", term, ...last, leadershipTransfer };
 }
 
-/** What it says to each message, durably. */
+/** The node's responses to a message, after its writes are durable. */
 function answers(node: CoreNode, message: Message): string[] {
   node.step({ kind: "receive", message });
   const said = [...node.collect().messages];
@@ -22,8 +22,8 @@ function answers(node: CoreNode, message: Message): string[] {
   return said.map(({ kind, term }) => `${kind} ${term}`);
 }
 
-describe("a follower that has heard its leader", () => {
-  it("disregards who asks for its vote for an election timeout, unless the leader hands over", () => {
+describe("a follower with recent leader contact", () => {
+  it("ignores vote requests for an election timeout, unless the leader hands over", () => {
     for (const [ticks, heeded] of [
       [9, false],
       [10, true],
@@ -41,7 +41,7 @@ describe("a follower that has heard its leader", () => {
     expect(b.state).to.include({ votedFor: "c", currentTerm: 2 });
   });
 
-  it("disregards nobody where no quorum is checked, or while it knows of no leader", () => {
+  it("ignores none without the quorum check, or while it knows no leader", () => {
     const unchecked = new CoreCluster(["a", "b", "c"], { checkQuorum: false }).node("b");
     answers(unchecked, heartbeat(1));
     expect(answers(unchecked, voteRequest(2))).to.deep.equal(["requestVoteResponse 2"]);
@@ -50,8 +50,8 @@ describe("a follower that has heard its leader", () => {
   });
 });
 
-describe("a message of an old term", () => {
-  it("of a leader is answered where a node may have gone ahead of it unheard, so that the leader steps down", () => {
+describe("a message from an old term", () => {
+  it("from a leader gets a response if a node may have advanced unnoticed, so that the leader steps down", () => {
     for (const [options, expected] of [
       [{ preVote: true, checkQuorum: false }, ["appendEntriesMatched 5"]],
       [{ preVote: false, checkQuorum: true }, ["appendEntriesMatched 5"]],
@@ -64,7 +64,7 @@ describe("a message of an old term", () => {
     }
   });
 
-  it("of a candidate is refused, and any other has no answer", () => {
+  it("from a candidate is rejected, and any other gets no response", () => {
     const b = new CoreCluster(["a", "b", "c"]).node("b");
     answers(b, heartbeat(5));
     expect(answers(b, voteRequest(4))).to.deep.equal(["requestVoteResponse 5"]);
@@ -75,7 +75,7 @@ describe("a message of an old term", () => {
 });
 
 describe("a new term", () => {
-  it("leaves nothing of the one before", () => {
+  it("resets all state of the previous term", () => {
     const cluster = new CoreCluster(["a", "b", "c"]);
     const b = cluster.elect("b");
     const { state } = b;
@@ -109,7 +109,7 @@ describe("a new term", () => {
     expect(state.randomizedTimeoutTicks).to.be.within(11, 19);
   });
 
-  it("begins for a leader with what it has itself, and nothing of an earlier lead", () => {
+  it("starts for a leader from its own log, with nothing left from an earlier leadership", () => {
     const b = new CoreCluster(["b"]).node("b");
     const { state } = b;
     Object.assign(state, { ticksSinceElected: 99, earlyTimeoutsLeft: 1 });

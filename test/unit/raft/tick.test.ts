@@ -8,7 +8,7 @@ function ticks(node: CoreNode, count: number): void {
 }
 
 describe("a follower's ticks", () => {
-  it("make it campaign when its time is over, not before, and then give it another", () => {
+  it("make it campaign when its timeout expires, not before, and then start a new timeout", () => {
     const b = new CoreCluster(["a", "b", "c"]).node("b");
     for (let campaign = 0; campaign < 3; campaign += 1) {
       const timeout = b.state.randomizedTimeoutTicks;
@@ -25,7 +25,7 @@ describe("a follower's ticks", () => {
     }
   });
 
-  it("go on being counted where it must not campaign", () => {
+  it("are still counted while it must not campaign", () => {
     const learner = new CoreCluster(["a", "d"], {}, configurationOf(["a"], ["d"])).node("d");
     ticks(learner, 50);
     expect(learner.state).to.include({ role: "follower", electionElapsedTicks: 50 });
@@ -33,7 +33,7 @@ describe("a follower's ticks", () => {
 });
 
 describe("a leader's ticks", () => {
-  it("are a heartbeat every so many", () => {
+  it("send a heartbeat at the configured interval", () => {
     const cluster = new CoreCluster(["a", "b"], { heartbeatTicks: 3 });
     const a = cluster.elect("a");
     const sent: number[] = [];
@@ -46,8 +46,8 @@ describe("a leader's ticks", () => {
   });
 });
 
-describe("the reset of a connection", () => {
-  it("means nothing to a learner, a leader, one whose leader is another, or one that is bound by its word", () => {
+describe("a connection reset", () => {
+  it("has no effect on a learner, a leader, a follower of another leader, or a node that holds its vote", () => {
     const cluster = new CoreCluster(["a", "b", "c", "d"], {}, configurationOf(["a", "b", "c"], ["d"]));
     cluster.elect("a");
     const leased = new CoreCluster(["a", "b", "c"], { voteHoldMs: 1000 });

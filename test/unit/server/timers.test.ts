@@ -3,7 +3,7 @@ import { describe, it } from "mocha";
 import type { IngressInput } from "../../../src/actors/ingress/step.ts";
 import { Timers } from "../../../src/server/timers.ts";
 
-/** Stops the timers, and gives how many of them were set. */
+/** Stops the timers, and returns how many were set. */
 function stop(timers: Timers): number {
   const before = timersOfProcess();
   timers.stop();
@@ -14,7 +14,7 @@ function timersOfProcess(): number {
   return process.getActiveResourcesInfo().filter((resource) => resource === "Timeout").length;
 }
 
-/** Gives the inputs that the timers push, one after the other. */
+/** Yields the inputs that the timers push, in order. */
 class Inputs {
   #onInput: (kind: IngressInput["kind"]) => void = () => {};
 
@@ -30,7 +30,7 @@ class Inputs {
 }
 
 describe("timers of the ingress actor", () => {
-  it("tick while something waits, and once more after that", async () => {
+  it("tick while a request waits, and once more after that", async () => {
     const ingress = { isWaiting: true, wakeAtMs: 0 };
     const inputs = new Inputs();
     const timers = new Timers(ingress, inputs);
@@ -43,7 +43,7 @@ describe("timers of the ingress actor", () => {
     expect(stop(timers)).to.equal(0);
   });
 
-  it("wake the actor once, at the time that it has named last", async () => {
+  it("wake the actor once, at the most recently requested time", async () => {
     const ingress = { isWaiting: false, wakeAtMs: performance.now() + 60_000 };
     const inputs = new Inputs();
     const timers = new Timers(ingress, inputs);

@@ -19,7 +19,7 @@ import {
 import { checksum } from "../../../src/storage/log/record.ts";
 import { rejection } from "./log/fixtures.ts";
 
-/** An identity of n1 with these fields instead, and the checksum that goes with them. */
+/** An identity file for n1 with these fields replaced, and a matching checksum. */
 function identityOf(changes: Readonly<Record<string, unknown>>): string {
   const whole = { formatVersion: 1, nodeId: "n1", clusterId: "c1", incarnation: "00", begin: { kind: "bootstrap" } };
   const contents = { ...whole, ...changes };
@@ -43,7 +43,7 @@ describe("a data directory", () => {
     return incarnation;
   }
 
-  it("is made with all above it, and is new until it has an owner", async () => {
+  it("is created with its parents, and is new until it has an owner", async () => {
     const path = join(root, "a", "b");
     const directory = await openDataDirectory(path, n1);
     expect(directory).to.deep.equal({
@@ -58,7 +58,7 @@ describe("a data directory", () => {
     expect(await readdir(path)).to.deep.equal([]);
   });
 
-  it("knows its owner, by any spelling of its path", async () => {
+  it("knows its owner, under any spelling of its path", async () => {
     const incarnation = await claim(join(root, "n1"));
     expect(incarnation).to.match(/^[0-9a-f]{32}$/);
     await symlink(join(root, "n1"), join(root, "link"));
@@ -68,14 +68,14 @@ describe("a data directory", () => {
     expect(await readdir(join(root, "n1"))).to.deep.equal(["identity.json"]);
   });
 
-  it("follows a part of it to another disk", async () => {
+  it("follows a symbolic link to a part on another disk", async () => {
     await claim(root);
     await mkdir(join(root, "elsewhere"));
     await symlink(join(root, "elsewhere"), join(root, "log"));
     expect((await openDataDirectory(root, n1)).logDirectory).to.equal(join(root, "elsewhere"));
   });
 
-  it("is refused to another node", async () => {
+  it("is rejected for another node", async () => {
     await claim(root);
     const error = await rejection(() => openDataDirectory(root, { nodeId: "n2" }));
     expect(error).to.be.instanceOf(StartError);
@@ -95,14 +95,14 @@ describe("a data directory", () => {
   });
 
   for (const name of ["log", "watermark", "begun", "state", "snapshots"])
-    it(`is refused when it holds ${name} but no owner`, async () => {
+    it(`is rejected when it holds ${name} but no owner`, async () => {
       await mkdir(join(root, name));
       const error = await rejection(() => openDataDirectory(root, n1));
       expect(error).to.be.instanceOf(StartError);
       expect(error.message).to.contain(`${root} holds ${name} but no identity.json`);
     });
 
-  it("is refused when its identity or a part of it cannot be reached", async () => {
+  it("is rejected when its identity or one of its parts is inaccessible", async () => {
     await symlink(join(root, "log"), join(root, "log"));
     await writeFile(join(root, "identity.json"), identityOf({}));
     const unreached = await rejection(() => openDataDirectory(root, n1));
@@ -115,9 +115,9 @@ describe("a data directory", () => {
     expect(unread.message).to.equal(`cannot read ${join(root, "identity.json")}: EISDIR`);
   });
 
-  it("takes each way in which a node begins, and no other, though the checksum is right", async () => {
+  it("accepts every valid node origin and no other, even with a correct checksum", async () => {
     const file = join(root, "identity.json");
-    // Plain JavaScript may have left out whether it is a learner.
+    // A plain JavaScript caller may have omitted `learner`.
     for (const taken of [{ kind: "bootstrap" }, { ...begin, learner: true }, { kind: "join", url: begin.url }]) {
       await writeFile(file, identityOf({ begin: taken }));
       expect((await openDataDirectory(root, n1)).identity?.begin).to.deep.equal(taken);
@@ -141,7 +141,7 @@ describe("a data directory", () => {
     }
   });
 
-  it("is refused when it cannot be written to", async () => {
+  it("is rejected when it is not writable", async () => {
     const file = join(root, "file");
     await writeFile(file, "");
     const error = await rejection(() => openDataDirectory(join(file, "n1"), n1));
@@ -149,7 +149,7 @@ describe("a data directory", () => {
     expect(error.message).to.equal(`${join(file, "n1")} is not writable: ENOTDIR`);
   });
 
-  it("is refused when its format is of another version", async () => {
+  it("is rejected when its format has another version", async () => {
     await claim(root);
     const file = join(root, "identity.json");
     await writeFile(file, identityOf({ formatVersion: 3 }));
@@ -158,7 +158,7 @@ describe("a data directory", () => {
     expect(error.message).to.equal(`${file} has format version 3, this node reads 2`);
   });
 
-  it("is refused when its identity does not verify", async () => {
+  it("is rejected when its identity does not verify", async () => {
     await claim(root);
     const file = join(root, "identity.json");
     const text = await readFile(file, "utf8");
@@ -173,7 +173,7 @@ describe("a data directory", () => {
 });
 
 describe("a database that does not open", () => {
-  it("is another process's when it is locked, and else the disk's", () => {
+  it("is reported as in use by another process if it is locked, and otherwise as a disk error", () => {
     const locked = Object.assign(new Error("lock"), { code: "LEVEL_LOCKED" });
     for (const error of [locked, new Error("not open", { cause: locked })]) {
       const explained = explainOpenFailure("/data/log", error);
@@ -193,7 +193,7 @@ describe("a database that does not open", () => {
 });
 
 describe("durable files", () => {
-  it("are replaced whole, renamed and removed, and leave nothing beside them", async () => {
+  it("are replaced atomically, renamed and removed, and leave no temporary files", async () => {
     const root = await mkdtemp(join(tmpdir(), "balsa-files-"));
     const deep = join(root, "a", "b");
     await makeDirectoryDurably(deep);
@@ -208,7 +208,7 @@ describe("durable files", () => {
     await rm(root, { recursive: true });
   });
 
-  it("name path and cause when the disk refuses", async () => {
+  it("report path and cause on a disk error", async () => {
     const error = await rejection(() => writeFileDurably("/dev/null/x", Buffer.from("one")));
     expect(error).to.be.instanceOf(StorageError);
     expect(error.message).to.equal("cannot write /dev/null/x.tmp: ENOTDIR");
@@ -216,7 +216,7 @@ describe("durable files", () => {
     expect(made.message).to.equal("cannot make the directory /dev/null/a/b: ENOTDIR");
   });
 
-  it("end with a reason where no directory can be made", async function () {
+  it("fail with a reason if the directory cannot be created", async function () {
     if (process.platform !== "linux") this.skip();
     const error = await rejection(() => makeDirectoryDurably("/proc/none/deeper"));
     expect(error.message).to.equal("cannot make the directory /proc/none/deeper: ENOENT");

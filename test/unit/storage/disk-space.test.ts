@@ -7,7 +7,7 @@ import type { Room } from "../../../src/raft/types.ts";
 import { diskSpaceOf, isDiskFull, reserveOf, roomIn } from "../../../src/storage/disk/disk-space.ts";
 
 describe("disk space", () => {
-  it("is what the file system says, and null where it says nothing", async () => {
+  it("is what the file system reports, or null if it reports nothing", async () => {
     const { blocks, bsize } = statfsSync(tmpdir());
     const space = await diskSpaceOf(tmpdir());
     expect(space?.totalBytes).to.equal(blocks * bsize);
@@ -15,7 +15,7 @@ describe("disk space", () => {
     expect(await diskSpaceOf("/nowhere/at/all")).to.equal(null);
   });
 
-  it("is known to be used up by the system's code, wherever it stands, and by LevelDB's words", () => {
+  it("is recognised as exhausted by the system's error code at any depth, and by LevelDB's message", () => {
     const full = Object.assign(new Error("write failed"), { code: "ENOSPC" });
     expect(isDiskFull(full)).to.equal(true);
     expect(isDiskFull(new StorageError("cannot write", { cause: full }))).to.equal(true);
@@ -44,7 +44,7 @@ describe("the reserve of a disk", () => {
     expect(reserve(10 * gibibyte, 9 * gibibyte), "no larger than the state").to.equal(64 + 10_240 + 192);
   });
 
-  it("has to be exceeded by some megabytes before there is room again", () => {
+  it("must be exceeded by some megabytes before the disk stops counting as full", () => {
     const reserve = { reserveBytes: 100, floorBytes: 40 };
     const room = (availableBytes: number, before: Room): Room =>
       roomIn({ availableBytes, totalBytes: 1000 }, reserve, before);

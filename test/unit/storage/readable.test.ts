@@ -6,7 +6,7 @@ import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { requireReadable } from "../../../src/storage/directory/readable.ts";
 
-/** Root may read everything, unless it gives that right away. */
+/** Root can read everything unless it drops these capabilities. */
 const asOthers = process.getuid?.() === 0 ? ["setpriv", "--bounding-set", "-dac_override,-dac_read_search"] : ["env"];
 const [command = "", ...args] = asOthers;
 const source = new URL("../../../src/storage/directory/readable.js", import.meta.url).href;
@@ -26,7 +26,7 @@ describe("a data directory", () => {
     rmSync(directory, { recursive: true });
   });
 
-  /** What a process without any privilege says of it; empty: nothing. */
+  /** The error that an unprivileged process reports for the directory; empty if there is none. */
   function complaint(): string {
     const program = `import { requireReadable } from ${JSON.stringify(source)};
       try { requireReadable(${JSON.stringify(directory)}); } catch (error) { console.log(error.name, error.message); }`;
@@ -35,12 +35,12 @@ describe("a data directory", () => {
     });
   }
 
-  it("is readable as it was made", () => {
+  it("is readable as created", () => {
     requireReadable(directory);
   });
 
   for (const name of ["log", "log/1.segment"]) {
-    it(`of which this user may not read ${name} is refused with what to do`, function () {
+    it(`is rejected with advice if this user may not read ${name}`, function () {
       if (process.platform === "win32" || spawnSync(command, [...args, "true"]).status !== 0) this.skip();
       expect(complaint()).to.equal("");
       const path = join(directory, name);

@@ -34,7 +34,7 @@ describe("witness.json", () => {
     expect(await new WitnessFile(path, "a").read()).to.deep.include(record);
   });
 
-  it("is nothing to another data directory, nor when any of its bytes has changed", async () => {
+  it("is ignored by another data directory, and if any of its bytes has changed", async () => {
     await new WitnessFile(path, "a").write(record);
     const whole = await readFile(path);
     expect(await new WitnessFile(path, "another").read()).to.equal(null);
@@ -43,7 +43,7 @@ describe("witness.json", () => {
       damaged[position] = (damaged[position] ?? 0) ^ 1;
       await writeFile(path, damaged);
       const found = await new WitnessFile(path, "a").read();
-      // White space between the parts says nothing.
+      // Changes to white space do not matter.
       if (found !== null) expect(found).to.deep.include(record);
     }
     await writeFile(path, whole.subarray(0, 40));

@@ -1,7 +1,8 @@
 /**
  * @module
- * A node that founds a cluster although it was told of peers: it may have lost its directory, and they may be the cluster
- * that it was in, not started yet. So until enough of them have joined it, requests for data wait here.
+ * Holds data requests at a node that bootstraps a cluster although it was given peers. The node may have lost its
+ * directory, and the peers may be its former cluster, not started yet. So data requests wait until enough peers have
+ * joined.
  */
 
 import type { Parts } from "../parts.ts";
@@ -10,7 +11,7 @@ import { type HeldRequest, HeldRequests } from "./held-requests.ts";
 
 const alone = refusal(
   "NO_LEADER",
-  "this node has founded a cluster, and takes requests once a majority of it and its peers are members; to use it " +
+  "this node has bootstrapped a cluster, and accepts requests once a majority of it and its peers are members; to use it " +
     "without them, start it without --peer",
 );
 
@@ -30,14 +31,14 @@ export class Founding {
     return this.#isAlone;
   }
 
-  /** False when the request need not wait: it is for members, or for any state that this node has. */
+  /** Returns false if the request need not wait, such as a membership request or a stale read. */
   take(ticket: Ticket, request: IngressRequest, deadlineMs: number): boolean {
     if (!this.#isAlone || !isForData(request)) return false;
     this.#held.add(ticket, request, deadlineMs);
     return true;
   }
 
-  /** Once a turn. Gives what need not wait any more. */
+  /** Called once per step. Returns the requests that no longer need to wait. */
   release(): readonly HeldRequest[] {
     if (!this.#isAlone || isAlone(this.#parts)) return [];
     this.#isAlone = false;
@@ -46,8 +47,8 @@ export class Founding {
 }
 
 /**
- * A cluster that has stored something is no new one. With a majority of all that are listed on its side, no older cluster
- * of the others can have a majority.
+ * A cluster that has stored data is not new. And once it has a majority of all listed nodes, no older cluster of the
+ * others can have a majority.
  */
 function isAlone({ limits, node }: Parts): boolean {
   const { configuration, removed } = node.leadership;

@@ -1,6 +1,6 @@
 /**
  * @module
- * Requests that wait until this node may begin with them. The table of waits is the only one that lists them.
+ * Requests that wait until this node can start on them. They are stored only in the `Waits` table.
  */
 
 import type { Parts } from "../parts.ts";
@@ -17,7 +17,7 @@ export class HeldRequests<Request extends IngressRequest = IngressRequest> imple
   readonly #parts: Parts;
   readonly #refusalOf: (request: Request) => Refusal;
 
-  /** `refusalOf` says what a request is told that was held until its time was over. */
+  /** `rejectionOf` returns the error for a request whose hold has timed out. */
   constructor(parts: Parts, refusalOf: (request: Request) => Refusal) {
     this.#parts = parts;
     this.#refusalOf = refusalOf;
@@ -30,7 +30,7 @@ export class HeldRequests<Request extends IngressRequest = IngressRequest> imple
     waits.add(held);
   }
 
-  /** Ends the waits of those that `mayGo`, and gives them in the order in which they came. Looks at the whole table. */
+  /** Releases the requests that satisfy `mayProceed`, and returns them in arrival order. Scans the whole table. */
   release(mayGo: (request: Request) => boolean = () => true): readonly HeldRequest<Request>[] {
     const { waits } = this.#parts;
     const held = waits.heldBy(this) as readonly HeldRequest<Request>[];
@@ -39,7 +39,7 @@ export class HeldRequests<Request extends IngressRequest = IngressRequest> imple
     return released;
   }
 
-  /** Nothing else is kept of it. */
+  /** Does nothing: there is no other state to clean up. */
   onCancelled(): void {}
 
   onDeadline({ ticket, request }: HeldRequest<Request>, stopping: boolean): void {

@@ -1,7 +1,8 @@
 /**
  * @module
- * Changes of tokens and cache groups, and writes by token, that come before the cluster's level allows them. The leader of a
- * new cluster raises the level within its first moments, so they wait a little before they are refused.
+ * Holds changes of tokens and cache groups, and writes with a token, that arrive before the cluster version allows
+ * them. The leader of a new cluster raises the version right after it starts, so they wait briefly before they are
+ * rejected.
  */
 
 import { assert } from "../../../base/errors/assert.ts";
@@ -13,7 +14,9 @@ import { type HeldRequest, HeldRequests } from "./held-requests.ts";
 
 const patienceMs = 2_000;
 
-/** Operations of this level and of later ones wait. Those of earlier levels are refused at once. */
+/**
+ * Operations that need this cluster version or a later one wait. Those that need an earlier one are rejected at once.
+ */
 const patientLevel = operationLevels.setting;
 
 type Write = Extract<IngressRequest, { readonly kind: "write" }>;
@@ -26,7 +29,7 @@ export class LevelWaits {
     this.#parts = parts;
     this.#held = new HeldRequests<Write>(parts, (write) => {
       const refusal = this.#refusalOf(write);
-      assert(refusal !== null, "a write is held only while it would be refused");
+      assert(refusal !== null, "a write is held only while it would be rejected");
       return refusal;
     });
   }
@@ -40,7 +43,7 @@ export class LevelWaits {
     return true;
   }
 
-  /** Gives those that need not wait any more. */
+  /** Returns the requests that no longer need to wait. */
   onLeadershipChanged(): readonly HeldRequest[] {
     return this.#held.release((write) => this.#refusalOf(write) === null);
   }

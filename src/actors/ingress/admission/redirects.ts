@@ -1,6 +1,6 @@
 /**
  * @module
- * Requests that want to be sent on to the leader instead of being carried there (`?redirect`).
+ * Requests that ask for a redirect to the leader (`?redirect`) instead of being forwarded to it.
  */
 
 import type { Parts } from "../parts.ts";
@@ -18,7 +18,10 @@ export class Redirects {
     this.#held = new HeldRequests(parts, () => unknownLeader);
   }
 
-  /** Answers with the leader's address, or waits for a leader; false when this node leads and shall serve it itself. */
+  /**
+   * Responds with the leader's address, or waits for a leader. Returns false if this node leads and must serve the
+   * request.
+   */
   take(ticket: Ticket, request: IngressRequest, deadlineMs: number): boolean {
     if (this.#leads) return false;
     const httpAddr = this.#leaderAddr();
@@ -27,7 +30,7 @@ export class Redirects {
     return true;
   }
 
-  /** Sends on what waits; gives what this node, now the leader, shall serve itself. */
+  /** Redirects the waiting requests, or returns them to be served if this node is now the leader. */
   onLeadershipChanged(): readonly HeldRequest[] {
     if (this.#leads) return this.#held.release();
     const httpAddr = this.#leaderAddr();

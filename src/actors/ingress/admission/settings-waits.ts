@@ -1,6 +1,6 @@
 /**
  * @module
- * Requests that wait until this node knows a change of the cluster's settings that another node knows already.
+ * Holds requests until this node has applied a change of the cluster metadata that another node has applied already.
  */
 
 import type { Parts } from "../parts.ts";

@@ -29,7 +29,10 @@ export class StartWaits {
     else this.#held.add(ticket, { kind: "started" }, deadlineMs);
   }
 
-  /** Raft sends its first `leadershipChanged` after the log and the store have opened, and the board shows both. */
+  /**
+   * Raft sends its first `leadershipChanged` after the log and the store have opened, and the shared counters reflect
+   * both.
+   */
   onLeadershipChanged(): void {
     if (this.#isStarted) return;
     this.#isStarted = true;

@@ -1,9 +1,10 @@
 /**
  * @module
- * Waits until the configuration that ingress knows shows every change that was answered before.
+ * Waits until ingress's copy of the configuration includes every change that was acknowledged before.
  *
- * A read barrier is not enough. It is reached when the store has applied the change, but the configuration comes from raft,
- * which hears of that later, and over another edge. So after the barrier, raft is asked to say when it has come as far.
+ * A read barrier is not enough. It is reached when the store has applied the change, but the configuration comes from
+ * raft, which learns of that later, and uses another channel. So after the barrier, ingress asks raft to report when it
+ * has reached the same index.
  */
 
 import type { LogIndex } from "../../../raft/types.ts";
@@ -11,7 +12,7 @@ import type { ConfigurationShown } from "../../protocol/ingress-raft.ts";
 import type { Parts } from "../parts.ts";
 import type { Barrier, ConfirmedReads } from "../read-index.ts";
 
-/** A request that changes nothing waits no longer than this. Then it is answered by what this node knows. */
+/** The longest that a read-only request waits. Then it is served from this node's current configuration. */
 export const catchUpMsMax = 1_000;
 
 interface AwaitedConfiguration {
@@ -29,7 +30,9 @@ export class ConfigurationBarriers {
     this.#reads = reads;
   }
 
-  /** Calls back, unless it is cancelled, once `node.leadership` has every change that was answered anywhere before now. */
+  /**
+   * Calls back, unless cancelled, once `node.leadership` includes every change that any node acknowledged before now.
+   */
   barrier(onReached: () => void): Barrier {
     let awaited: AwaitedConfiguration | null = null;
     const read = this.#reads.barrier(() => {

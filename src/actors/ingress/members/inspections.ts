@@ -1,7 +1,7 @@
 /**
  * @module
- * What the leader knows of each member, asked of raft: for `GET /cluster/members`, and for those here that decide by
- * it. All that wait share one question.
+ * Queries raft for the leader's view of each member's progress, for `GET /cluster/members` and for membership
+ * decisions. All waiting callers share one query.
  */
 
 import type { Inspected, MemberProgress } from "../../protocol/ingress-raft.ts";
@@ -23,7 +23,7 @@ export class Inspections implements Holder {
   readonly #parts: Parts;
   readonly #configurations: ConfigurationBarriers;
   readonly #pending = new Set<PendingList>();
-  /** Of the question under way, and of the next one. */
+  /** The callbacks of the query in flight, and of the next query. */
   #asked: readonly OnProgress[] = [];
   #waiting: OnProgress[] = [];
   #inspectId = 0;
@@ -49,7 +49,7 @@ export class Inspections implements Holder {
     this.#pending.delete(list);
   }
 
-  /** Calls back with what the leader says from now on; with nothing when no leader answers. */
+  /** Calls back with the result of a query sent after this call; with an empty list if no leader responds. */
   look(onProgress: OnProgress): void {
     this.#waiting.push(onProgress);
     if (!this.#underWay) this.#ask();
@@ -62,7 +62,7 @@ export class Inspections implements Holder {
       const { out, node } = this.#parts;
       if (!this.#pending.delete(list)) return;
       if (node.leadership.removed) {
-        // Nobody tells this node of changes any more.
+        // This node no longer learns of changes.
         return out.refuse(list.ticket, "NO_LEADER", "this node was removed from the cluster: ask a member");
       }
       const body = { members: describeMembers(node.leadership, progress) };

@@ -1,6 +1,6 @@
 /**
  * @module
- * What the leader said last of each member's progress, asked for again while somebody decides by it.
+ * Caches the leader's latest report of each member's progress, and refreshes it while it is in use.
  */
 
 import type { MemberProgress } from "../../protocol/ingress-raft.ts";
@@ -13,7 +13,7 @@ export class LeaderView {
   readonly #parts: Parts;
   readonly #inspections: Inspections;
   #progress: ReadonlyMap<string, MemberProgress> = new Map();
-  /** When the question was asked that gave it. */
+  /** When the cached report was requested. */
   #ofMs = Number.NEGATIVE_INFINITY;
   #askedAtMs = Number.NEGATIVE_INFINITY;
 
@@ -22,7 +22,7 @@ export class LeaderView {
     this.#inspections = inspections;
   }
 
-  /** Null when the leader has said nothing since then: it is asked. */
+  /** Returns the report if it was requested at or after `timeMs`, and otherwise null. Also triggers a refresh. */
   since(timeMs: number): ReadonlyMap<string, MemberProgress> | null {
     this.#refresh();
     return this.#ofMs >= timeMs ? this.#progress : null;

@@ -11,12 +11,12 @@ export interface ShownMember {
   readonly raftAddr: string;
   readonly role: "voter" | "learner";
   readonly leader: boolean;
-  /** Of a learner that is to vote once it has caught up. */
+  /** Set for a learner that becomes a voter once it has caught up. */
   readonly joining?: true;
 }
 
 export interface InspectedMember extends ShownMember {
-  /** Null when no leader answered. */
+  /** Null if no leader responded. */
   readonly matchIndex: number | null;
   readonly healthy: boolean;
 }
@@ -27,7 +27,7 @@ export function listMembers(leadership: LeadershipChanged): readonly ShownMember
     .map((id) => showMember(leadership, id));
 }
 
-/** Of one that is among the members. */
+/** `id` must be a member. */
 export function showMember({ configuration, leaderId }: LeadershipChanged, id: string): ShownMember {
   const member = configuration.members[id];
   const votes = configuration.voters.includes(id);

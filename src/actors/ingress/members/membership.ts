@@ -1,15 +1,15 @@
 /**
  * @module
- * Members that come, go and move (§6; dissertation §4.2.1: a new node enters as learner and is promoted by its leader
+ * Adds, removes and updates members (§6; dissertation §4.2.1: a new node joins as a learner, and the leader promotes it
  * once it has caught up).
  *
- * A request is judged by the configuration applied here, so this node first catches up with everything that was
- * answered before the request. The request is done when the applied configuration shows the change, whichever node proposed
- * it. A node that is asked for its own removal may never apply that, so it believes the nodes that have. Changes are made
- * one at a time in the whole cluster: one that finds another under way waits for its turn.
+ * A request is validated against the configuration applied here, so this node first catches up with everything
+ * acknowledged before the request. The request is done when the applied configuration shows the change, whichever node
+ * proposed it. A node that is asked to remove itself may never apply that, so it trusts the nodes that have. The
+ * cluster makes one change at a time: a change waits while another is in flight.
  *
- * To add a learner a second time would take the vote of one that has been promoted meanwhile. So nothing is proposed
- * again before this node has caught up again: what became of the first attempt is in its configuration then.
+ * Adding a learner twice would demote it if it has been promoted meanwhile. So a change is proposed again only after
+ * this node has caught up again, when its configuration shows the result of the first attempt.
  */
 
 import type { ErrorCode } from "../../../base/errors/codes.ts";
@@ -23,14 +23,14 @@ import type { ConfigurationBarriers } from "./configuration-barriers.ts";
 import type { LeaderView } from "./leader-view.ts";
 import { judge, judgeAbsence, type Verdict } from "./verdict.ts";
 
-/** Changes that wait at one node; they are done one at a time in the whole cluster. */
+/** Maximum changes that wait at one node. The cluster applies them one at a time. */
 const pendingChangesMax = 64;
-/** Between two attempts to propose the same change, or to move leadership away. */
+/** The delay between two attempts to propose the same change, or to transfer leadership. */
 const retryMs = 100;
 const transferRepeatMs = 1_500;
 /**
- * Ticks between applying a change here and answering. Every member has to know of the change once it is answered. The
- * others apply it as soon as the leader tells them that it is committed, but do not report that.
+ * Ticks between applying a change here and responding. Every member must know of the change once it is acknowledged.
+ * The others apply it as soon as they learn that it is committed, but do not report that.
  */
 const spreadTicks = 2;
 
@@ -40,19 +40,21 @@ interface PendingChange extends Wait {
   readonly reachMsMax: number;
   /** The wait for this node to catch up for this change. */
   barrier: Barrier | null;
-  /** Whether that wait is over. */
+  /** Whether the barrier was reached. */
   isCaughtUp: boolean;
   /** Ticks since this node first saw that the change is done; null while it has not. */
   ticksDone: number | null;
   proposalId: number;
-  /** The term in which the proposal under way was accepted; 0 while there is none, or raft has not answered. */
+  /** The term in which the proposal in flight was accepted; 0 if there is none, or raft has not responded. */
   acceptedTerm: number;
-  /** Proposals of this change that raft accepted and did not refuse after all: above 0 its outcome is open. */
+  /**
+   * Proposals of this change that raft accepted and did not later reject. Above 0, the change may have been applied.
+   */
   accepted: number;
   nextAttemptMs: number;
   nextTransferMs: number;
   transfers: number;
-  /** What holds it up, since when; null while nothing does. */
+  /** What blocks the change, and since when; null if nothing does. */
   held: Extract<Verdict, { kind: "hold" }> | null;
   heldSinceMs: number;
   lastRefusal: ProposalRefused["reason"] | null;
@@ -104,7 +106,7 @@ export class Membership implements Holder {
     this.#catchUp(pending);
   }
 
-  /** The change is judged by what is applied here once everything is that was answered anywhere before now. */
+  /** Validates the change once this node has applied everything that any node acknowledged before now. */
   #catchUp(pending: PendingChange): void {
     pending.isCaughtUp = false;
     pending.barrier?.cancel();
@@ -119,7 +121,7 @@ export class Membership implements Holder {
     this.#pending.delete(pending);
   }
 
-  /** Whether the proposal was one of a change. */
+  /** Returns whether the proposal was a membership change. */
   onAccepted(message: ProposalAccepted): boolean {
     const pending = this.#ofProposal(message.proposalId);
     if (pending === undefined) return false;
@@ -128,7 +130,7 @@ export class Membership implements Holder {
     return true;
   }
 
-  /** Whether the proposal was one of a change. */
+  /** Returns whether the proposal was a membership change. */
   onRefused(message: ProposalRefused): boolean {
     const pending = this.#ofProposal(message.proposalId);
     if (pending === undefined) return false;
@@ -167,7 +169,7 @@ export class Membership implements Holder {
     const { leadership } = node;
     const { change, admittedMs, reachMsMax } = pending;
     if (change.kind === "remove" && change.nodeId === limits.nodeId && leadership.removed) {
-      // Those that remain have applied it; it will not be applied here, where no entry arrives any more.
+      // The remaining members have applied the removal. This node never will, since it receives no more entries.
       pending.ticksDone = spreadTicks;
       this.#follow(pending, judgeAbsence(change.nodeId, pending.accepted > 0));
       return;
@@ -182,7 +184,7 @@ export class Membership implements Holder {
     switch (verdict.kind) {
       case "done":
         pending.ticksDone ??= 0;
-        // Also what this request did not propose may have been applied only just now.
+        // Wait even if another request proposed the change: it may have been applied just now.
         if (pending.ticksDone < spreadTicks && this.#parts.node.nowMs < pending.deadlineMs) return;
         this.onCancelled(pending);
         this.#parts.out.answer(pending.ticket, {
@@ -207,14 +209,14 @@ export class Membership implements Holder {
   #propose(pending: PendingChange, step: ConfigurationStep): void {
     const { out, node } = this.#parts;
     if (pending.acceptedTerm !== 0 && pending.acceptedTerm < node.appliedTerm) {
-      // Accepted in a term that is over: it is lost, or applied and not shown in the configuration yet.
+      // Accepted in an earlier term: it is either lost, or applied and not yet visible in the configuration.
       pending.proposalId = 0;
       pending.acceptedTerm = 0;
       this.#catchUp(pending);
       return;
     }
     if (pending.proposalId !== 0 || node.nowMs < pending.nextAttemptMs) return;
-    // Its time is over in this very turn: what is proposed now would only make the outcome unknown.
+    // The deadline passes in this step: proposing now would only make the outcome unknown.
     if (node.nowMs >= pending.deadlineMs) return;
     pending.proposalId = out.nextProposalId();
     pending.nextAttemptMs = node.nowMs + retryMs;
@@ -225,7 +227,7 @@ export class Membership implements Holder {
     });
   }
 
-  /** Asks one voter after the other to take over, the best first. */
+  /** Tries to transfer leadership to each voter in turn, best candidate first. */
   #transfer(pending: PendingChange, transferees: readonly string[]): void {
     const { out, node } = this.#parts;
     const transferee = transferees[pending.transfers % transferees.length];
@@ -253,7 +255,7 @@ export class Membership implements Holder {
     } else if (lastRefusal === "configurationPending" || lastRefusal === "invalidConfiguration") {
       this.#refuse(pending, "CONFIG_CHANGE_PENDING", "another change of members was not complete in time");
     } else if (lastRefusal === "overloaded") {
-      this.#refuse(pending, "OVERLOADED", "the leader has as much to do as it takes");
+      this.#refuse(pending, "OVERLOADED", "the leader is overloaded");
     } else if (this.#parts.node.leadership.leaderId === null || !pending.isCaughtUp) {
       this.#refuse(pending, "NO_LEADER", "no leader confirmed the members in time");
     } else {

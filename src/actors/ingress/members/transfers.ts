@@ -1,10 +1,10 @@
 /**
  * @module
- * Leadership handed over on request (`POST /cluster/transfer`, dissertation §3.10).
+ * Leadership transfer on request (`POST /cluster/transfer`, dissertation §3.10).
  *
- * This node may hear of the new leader before that knows of its election on all its threads, and before the old leader
- * hears of it. Whoever is asked after the answer has to say the same. So the answer waits until the new leader has
- * confirmed a read in its term, and all voters that are alive have acknowledged it.
+ * This node may learn of the new leader before all of that node's threads do, and before the old leader does. After the
+ * response, every node must report the same leader. So the response waits until the new leader has confirmed a read in
+ * its term, and all live voters have acknowledged it.
  */
 
 import type { MemberProgress } from "../../protocol/ingress-raft.ts";
@@ -17,13 +17,13 @@ import type { Inspections } from "./inspections.ts";
 import type { LeaderView } from "./leader-view.ts";
 
 /**
- * The request to hand over may be lost on its way to the leader, so it is repeated after this time. It is not repeated
- * sooner: a leader takes no proposals while it waits for the other node, and gives up by itself.
+ * The transfer request may be lost on its way to the leader, so it is repeated after this time. Not sooner: a leader
+ * accepts no proposals while it waits for the transferee, and aborts the transfer by itself.
  */
 const repeatMs = 2_000;
-/** Between two questions to the new leader who has acknowledged it. */
+/** The interval between polls of the new leader for the voters that have acknowledged it. */
 const askAgainMs = 10;
-/** A voter that does not acknowledge the new leader is waited for no longer than this. */
+/** The longest wait for a voter to acknowledge the new leader. */
 const acknowledgeMsMax = 1_000;
 
 /** The transferee leads in this term, as far as this node knows. */
@@ -33,7 +33,7 @@ interface Takeover {
   readonly barrier: Barrier;
   /** Whether the new leader has confirmed a read. */
   confirmed: boolean;
-  /** When it may be asked who has acknowledged it; not while it is. */
+  /** When the next poll may be sent; infinite while one is in flight. */
   nextAskMs: number;
 }
 
@@ -41,12 +41,12 @@ interface PendingTransfer extends Wait {
   readonly transferee: string;
   readonly admittedMs: number;
   askedAtMs: number;
-  /** Whether the leader said of the other that it hears it. */
+  /** Whether the leader reported the transferee as healthy. */
   healthy: boolean;
-  /** Members that the old leader heard. */
+  /** The members that the old leader reported as healthy. */
   alive: ReadonlySet<string>;
   takeover: Takeover | null;
-  /** The wait for the present members; null as long as the transferee is known to vote. */
+  /** The wait for the current configuration; null as long as the transferee is known to be a voter. */
   barrier: Barrier | null;
   isCaughtUp: boolean;
 }
@@ -120,7 +120,10 @@ export class Transfers implements Holder {
     }
   }
 
-  /** The transferee may have become a voter by a change that another node has answered, and this one does not know yet. */
+  /**
+   * The transferee may have become a voter through a change that another node has acknowledged, and this node has not
+   * applied.
+   */
   #mayKnowMore({ isCaughtUp, admittedMs, deadlineMs }: PendingTransfer): boolean {
     const { nowMs, leadership } = this.#parts.node;
     return !isCaughtUp && !leadership.removed && nowMs < Math.min(admittedMs + catchUpMsMax, deadlineMs);
@@ -144,7 +147,7 @@ export class Transfers implements Holder {
     }
   }
 
-  /** Only one that the leader hears: to wait for a dead one would stop all writes for an election timeout. */
+  /** Transfers only to a healthy node: waiting for a dead one would block all writes for an election timeout. */
   #ask(transfer: PendingTransfer): void {
     const { out, node } = this.#parts;
     const progress = this.#view.since(transfer.admittedMs);
@@ -156,7 +159,7 @@ export class Transfers implements Holder {
     out.toRaft.push({ kind: "transferLeadership", transferee: transfer.transferee });
   }
 
-  /** The transferee leads here. Answers once that is true everywhere. */
+  /** This node sees the transferee as leader. Responds once the other nodes do too. */
   #confirm(transfer: PendingTransfer): void {
     const { nowMs, leadership } = this.#parts.node;
     const { takeover } = transfer;
@@ -181,7 +184,7 @@ export class Transfers implements Holder {
     });
   }
 
-  /** Whether all voters alive have acknowledged the leader: it knows of no log at first (§5.3). */
+  /** Whether all live voters have acknowledged the leader, whose `matchIndex` values start at 0 (§5.3). */
   #isKnown({ alive }: PendingTransfer, progress: readonly MemberProgress[]): boolean {
     const { voters } = this.#parts.node.leadership.configuration;
     const awaited = progress.filter(({ id, healthy }) => voters.includes(id) && (healthy || alive.has(id)));

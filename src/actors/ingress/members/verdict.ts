@@ -1,6 +1,6 @@
 /**
  * @module
- * What the applied configuration, and what the leader knows of each member, say about a change of members.
+ * Decides the next action for a membership change, from the applied configuration and the leader's view of each member.
  */
 
 import type { ErrorCode } from "../../../base/errors/codes.ts";
@@ -16,24 +16,27 @@ export type Verdict =
   | { readonly kind: "propose"; readonly step: ConfigurationStep }
   /** Leadership has to move to one of these before the change, the best first. */
   | { readonly kind: "transferFirst"; readonly transferees: readonly string[] }
-  /** Not now, and when it stays so, refused with these words; `withinMs` null: at the deadline. */
+  /** Blocked for now. If it stays blocked for `withinMs` (null: until the deadline), it is rejected with this error. */
   | { readonly kind: "hold"; readonly code: ErrorCode; readonly detail: string; readonly withinMs: number | null }
-  /** Under way: the leader does the rest by itself. */
+  /** In progress: the leader does the rest by itself. */
   | { readonly kind: "wait" };
 
 export interface Circumstances {
   readonly leadership: LeadershipChanged;
-  /** By id, as the leader said since the change was asked for; null when it has not yet. */
+  /** Each member's progress by id, as the leader reported it after the request arrived; null until it has. */
   readonly progress: ReadonlyMap<string, MemberProgress> | null;
   /** Whether a proposal of this very change was accepted before. */
   readonly accepted: boolean;
-  /** How long a learner that the leader does not reach is waited for. */
+  /** How long to wait for a learner that the leader cannot reach. */
   readonly reachMsMax: number;
 }
 
-/** Far below what a configuration may hold on the wire, since several nodes judge at the same time. */
+/** Far below the limit of the wire format, since several nodes may validate joins concurrently. */
 const membersMax = 100;
-/** A new leader has not heard of everybody yet, and a member may just be pausing. */
+/**
+ * How long a risk to the quorum may last before the change is rejected: a new leader has not heard from every member
+ * yet, and a member may only be pausing.
+ */
 const riskPatienceMs = 2_000;
 
 const wait: Verdict = { kind: "wait" };
@@ -63,7 +66,7 @@ function judgeJoin(joining: JoiningMember, circumstances: Circumstances): Verdic
   const present = memberOf(configuration, nodeId);
   const taken = takenAddress(configuration, nodeId, joining);
   if (taken !== null) return exists(taken);
-  // Promoted, and the configuration that says so is on its way here.
+  // The node was promoted, and that configuration has not fully arrived here yet.
   if (present === null && isVoter(configuration, nodeId)) return wait;
   const wanted = {
     httpAddr: joining.httpAddr,
@@ -100,7 +103,7 @@ function judgePromote(nodeId: string, circumstances: Circumstances): Verdict {
   return { kind: "propose", step: { kind: "update", nodeId, member: { ...present, standing: "voter" } } };
 }
 
-/** The leader promotes it once it has caught up; one that it cannot reach never comes to vote. */
+/** The leader promotes the learner once it has caught up. An unreachable learner never becomes a voter. */
 function awaitPromotion(nodeId: string, { leadership, progress, reachMsMax }: Circumstances): Verdict {
   const known = progress?.get(nodeId);
   if (known === undefined) return wait;
@@ -143,7 +146,9 @@ function judgeRemove(removal: Removal, { leadership, progress, accepted }: Circu
   return { kind: "transferFirst", transferees: alive.sort((a, b) => matchOf(b) - matchOf(a)) };
 }
 
-/** Of a member that is none any more: what was asked for, when it was asked for in time. */
+/**
+ * For the removal of a node that is not a member: success if this request proposed it, and otherwise MEMBER_NOT_FOUND.
+ */
 export function judgeAbsence(nodeId: string, accepted: boolean): Verdict {
   return accepted ? { kind: "done", body: { id: nodeId } } : unknown(nodeId);
 }
@@ -182,9 +187,9 @@ function judgeUpdate(change: Update, circumstances: Circumstances): Verdict {
 }
 
 /**
- * Nobody has tried the address: when it is mistyped, the voter is lost until it is started again. That must not be one
- * too many. A node that says itself where it is, with its incarnation, is there; and one that is not heard now is lost
- * already.
+ * The new address is untested. If it is wrong, the voter is lost until it is restarted, so reject the change if the
+ * quorum could not survive that. There is no risk if the node reports the address itself, with its incarnation, or is
+ * already unreachable.
  */
 function riskOfMove(
   { nodeId, incarnation }: Update,
@@ -197,7 +202,7 @@ function riskOfMove(
   const alive = voters.filter((id) => id !== nodeId && isAlive(id));
   if (!isAlive(nodeId) || alive.length * 2 > voters.length) return null;
   const detail =
-    `if nobody is at that address, ${alive.length} of ${voters.length} voters would be left, and no quorum. Start ${nodeId} ` +
+    `if nothing listens at that address, ${alive.length} of ${voters.length} voters would be left, and no quorum. Start ${nodeId} ` +
     "there instead: it tells the cluster by itself";
   return { kind: "hold", code: "QUORUM_AT_RISK", detail, withinMs: riskPatienceMs };
 }
@@ -206,7 +211,7 @@ function memberOf({ members }: Configuration, nodeId: string): Member | null {
   return Object.hasOwn(members, nodeId) ? (members[nodeId] ?? null) : null;
 }
 
-/** Whose the address is, in words, when another member has one of the two. */
+/** An error detail if another member has one of the two addresses; otherwise null. */
 function takenAddress(
   { members }: Configuration,
   nodeId: string,
@@ -226,7 +231,7 @@ function isOtherDirectory(present: Member, incarnation: string): boolean {
   return incarnation !== "" && present.incarnation !== "" && incarnation !== present.incarnation;
 }
 
-/** The command that lets the new directory take the place of the old one. */
+/** An error detail with the command that replaces the old directory by the new one. */
 function replaceWords(
   claimed: Pick<JoiningMember, "nodeId" | "httpAddr" | "raftAddr" | "incarnation">,
   present: Member,

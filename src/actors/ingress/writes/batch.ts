@@ -1,52 +1,52 @@
 /**
  * @module
- * What one write is while it waits, and what those are that were proposed together.
+ * Pending writes, and the batches in which they are proposed.
  */
 
 import type { Milestones, Outcome } from "../request.ts";
 import type { Wait } from "../waits.ts";
 
-/** What a write is told instead of an answer to one request. */
+/** Receives the outcome of a shared write, in place of a response to one request. */
 export type OnOutcome = (outcome: Outcome, milestones: Milestones | null) => void;
 
 export interface PendingWrite extends Wait {
   readonly sequence: number;
-  /** Of one that several requests share. */
+  /** Set for a write that several requests share. */
   readonly onOutcome: OnOutcome | null;
-  /** Whether somebody is to be told what became of it. */
+  /** Whether a client still waits for the outcome. */
   awaited: boolean;
-  /** Whether it may be proposed again although it may have been executed. */
+  /** Whether it has a request id, so that it may be proposed again even if it was executed. */
   readonly keyed: boolean;
   readonly command: Uint8Array;
   readonly arrivedAtMs: number;
-  /** The proposal that it is part of; null while it waits here and is certainly in no log. */
+  /** The batch in which it was proposed; null while it is queued here. */
   batch: Batch | null;
-  /** Answered, or of no interest any more. */
+  /** Whether it has its response, or was dropped. */
   settled: boolean;
-  /** Whether it came back for want of a leader. */
+  /** Whether its last proposal was rejected for lack of a leader. */
   refused: boolean;
-  /** Whether an earlier proposal of it may have been executed: then nothing says that it was not. */
+  /** Whether an earlier proposal of it may have been executed. If so, no error may report it as not applied. */
   inDoubt: boolean;
 }
 
 export interface Batch extends Milestones {
   readonly proposalId: number;
   readonly writes: readonly PendingWrite[];
-  /** Writes whose fate is open, and their bytes. */
+  /** The number of writes with an undecided outcome, and their bytes. */
   open: number;
   openBytes: number;
-  /** What it takes of `proposalsInFlightMax` and of `proposedBytesMax`. */
+  /** How much it uses of `proposalsInFlightMax` and of `proposedBytesMax`. */
   places: number;
   bytes: number;
-  /** Whether raft has taken it: raft has said so, or one of its writes has a result. */
+  /** Whether raft has accepted it: raft has reported that, or one of its writes has a result. */
   taken: boolean;
-  /** The term in which raft accepted it; 0 until raft has said so. */
+  /** The term in which raft accepted it; 0 until raft has reported that. */
   term: number;
   takenAtMs: number;
   decidedAtMs: number;
 }
 
-/** Makes a batch of writes that have `bytes` together. They are part of it from now on. */
+/** Creates a batch of writes with `bytes` in total, and assigns them to it. */
 export function batchOf(proposalId: number, writes: readonly PendingWrite[], bytes: number, nowMs: number): Batch {
   const batch: Batch = {
     proposalId,
@@ -65,7 +65,7 @@ export function batchOf(proposalId: number, writes: readonly PendingWrite[], byt
   return batch;
 }
 
-/** Their commands, one after the other; `bytes` is the sum of their lengths. */
+/** Concatenates the writes' commands. `bytes` is the sum of their lengths. */
 export function slabOf(writes: readonly PendingWrite[], bytes: number): Uint8Array {
   const slab = Buffer.allocUnsafe(bytes);
   let start = 0;
@@ -76,7 +76,7 @@ export function slabOf(writes: readonly PendingWrite[], bytes: number): Uint8Arr
   return slab;
 }
 
-/** The batch as milestones of what is answered in this turn. */
+/** Stamps the batch with this step's time, and returns it as the milestones of a response. */
 export function decided(batch: Batch | null, nowMs: number): Milestones | null {
   if (batch !== null) batch.decidedAtMs = nowMs;
   return batch;

@@ -1,42 +1,42 @@
 /**
  * @module
- * How long writes wait for company, so that one proposal carries many (group commit; dissertation §10.2.1).
+ * Group commit: how long writes wait for others, so that one proposal carries many (dissertation §10.2.1).
  *
- * A proposal wakes some forty threads on three nodes, so its cost hardly depends on how many commands it holds. So while
- * one is under way, the next gathers. When it is answered, the next waits a moment for the writers that were just
- * answered, since most of them write again at once.
+ * A proposal wakes some forty threads on three nodes, so its cost hardly depends on how many commands it holds. So
+ * while one is in flight, the next accumulates. When it completes, the next waits briefly for the writers that just got
+ * their responses, since most of them write again at once.
  *
  * It waits for a share of them, not for the last one. Otherwise each proposal would take as long as the slowest writer,
- * and no thread would parse requests while one is on its way. Few writers would gain nothing by this, so they do not wait.
- * Nor do commands that make a proposal large by themselves.
+ * and no thread would parse requests while one is in flight. A few writers would gain nothing, so they do not wait. Nor
+ * do commands that already make a large proposal.
  */
 
 export interface GatheringLimits {
   /** Fewer writers than this do not wait for each other. */
   readonly writersMin: number;
-  /** As soon as this share of those who write at present wait, they wait no longer; between 0 and 1. */
+  /** The wait ends once this share of the active writers is queued; between 0 and 1. */
   readonly share: number;
-  /** So many commands wait for nobody. */
+  /** The wait ends once this many commands are queued. */
   readonly commandsMax: number;
-  /** Nor do so many bytes of commands. */
+  /** The wait ends once this many bytes are queued. */
   readonly bytesMax: number;
   /** The longest that a command waits behind a proposal, in milliseconds. */
   readonly behindMsMax: number;
-  /** The longest wait for writers to return, in milliseconds after one was last answered. */
+  /** The longest wait for writers to return, in milliseconds after the last response. */
   readonly returnMsMax: number;
 }
 
 export class Gathering {
   readonly #limits: GatheringLimits;
-  /** Commands of the newest proposal. */
+  /** The number of commands in the newest proposal. */
   #proposed = 0;
-  /** Writers answered since that. */
+  /** The number of responses since the newest proposal. */
   #answered = 0;
   #answeredAtMs = 0;
-  /** Those who wait or were just answered; counted anew whenever somebody is answered. */
+  /** The writers that are queued or just got a response; recounted after every response. */
   #expected = 0;
   #hasNewAnswers = false;
-  /** Bytes that were queued since the newest proposal, and when the first of them were. */
+  /** The bytes queued since the newest proposal, and when the first of them were queued. */
   #bytes = 0;
   #sinceMs = 0;
 
@@ -62,7 +62,7 @@ export class Gathering {
     this.#bytes = 0;
   }
 
-  /** Until when the `queued` commands are to wait; 0 for no longer. `isUnderWay`: the newest proposal is not decided. */
+  /** Until when the `queued` commands wait; 0 to propose now. `isInFlight`: the newest proposal is undecided. */
   waitUntilMs(queued: number, isUnderWay: boolean, nowMs: number): number {
     const { writersMin, share, commandsMax, bytesMax, behindMsMax, returnMsMax } = this.#limits;
     if (this.#hasNewAnswers) {

@@ -1,6 +1,6 @@
 /**
  * @module
- * Batches that raft has and whose fate is open, and how much of what raft may have they take.
+ * The proposed batches with an undecided outcome, and how much of the in-flight limits they use.
  */
 
 import { assert } from "../../../base/errors/assert.ts";
@@ -23,7 +23,7 @@ export class UnderWay {
     this.#limits = limits;
   }
 
-  /** Commands that raft has and that are not known to be applied or lost. */
+  /** The number of proposed commands that are not known to be applied or lost. */
   get places(): number {
     return this.#places;
   }
@@ -41,7 +41,7 @@ export class UnderWay {
     return this.#batches.get(proposalId);
   }
 
-  /** The oldest first. */
+  /** Oldest first. */
   values(): Iterable<Batch> {
     return this.#batches.values();
   }
@@ -52,7 +52,7 @@ export class UnderWay {
     this.#hold(batch, batch.open, batch.openBytes);
   }
 
-  /** Raft has taken it: from now on, each write that is decided frees its place at once. */
+  /** Raft has accepted the batch. From now on, each decided write frees its slot at once. */
   onTaken(batch: Batch, nowMs: number): void {
     if (batch.taken) return;
     batch.taken = true;
@@ -60,14 +60,17 @@ export class UnderWay {
     this.#hold(batch, batch.open, batch.openBytes);
   }
 
-  /** One write less whose fate is open. Its place is free at once, or when raft has taken the batch: it may still have to read it. */
+  /**
+   * Removes a decided write. Its slot is freed once raft has accepted the batch: until then raft may still have to read
+   * it.
+   */
   leave(batch: Batch, { command }: PendingWrite): void {
     batch.open--;
     batch.openBytes -= command.length;
     if (batch.taken) this.#hold(batch, batch.open, batch.openBytes);
   }
 
-  /** Raft does not have it any more. */
+  /** Removes a batch that raft no longer has. */
   drop(batch: Batch): void {
     this.#batches.delete(batch.proposalId);
     this.#hold(batch, 0, 0);
@@ -79,6 +82,6 @@ export class UnderWay {
     batch.places = places;
     batch.bytes = bytes;
     if (batch.open === 0 && batch.taken) this.#batches.delete(batch.proposalId);
-    assert(this.#places >= 0 && this.#bytes >= 0, "a place is freed once");
+    assert(this.#places >= 0 && this.#bytes >= 0, "a slot is freed once");
   }
 }

@@ -1,6 +1,6 @@
 /**
  * @module
- * Keep-alives of leases: all that come in one turn go in one command.
+ * Combines the lease keep-alives of one step into one command.
  */
 
 import { keepAliveLeasesMax } from "../../../kv/limits.ts";
@@ -13,7 +13,7 @@ import type { Proposals } from "./proposals.ts";
 
 interface PendingKeepAlive extends Wait {
   readonly leaseId: number;
-  /** The command of all that came with it; null until it is made. */
+  /** The shared command; null until it is created. */
   write: PendingWrite | null;
 }
 
@@ -22,7 +22,7 @@ const unmade = { batch: null, inDoubt: false, refused: false };
 export class KeepAlives implements Holder {
   readonly #parts: Parts;
   readonly #writes: Proposals;
-  /** Of this turn. */
+  /** The keep-alives of this step. */
   #gathered: PendingKeepAlive[] = [];
 
   constructor(parts: Parts, writes: Proposals) {
@@ -36,10 +36,10 @@ export class KeepAlives implements Holder {
     this.#gathered.push(keepAlive);
   }
 
-  /** Its command is of others, too. */
+  /** Does nothing: other keep-alives share this command. */
   onCancelled(): void {}
 
-  /** Makes commands of what has come; to be called before the writes are flushed. */
+  /** Turns the batched keep-alives into commands. Must be called before the writes are flushed. */
   flush(): void {
     if (this.#gathered.length === 0) return;
     const gathered = this.#gathered.filter(({ ticket }) => this.#parts.waits.has(ticket));
@@ -56,7 +56,7 @@ export class KeepAlives implements Holder {
     if (leases.size > 0) this.#submit(leases);
   }
 
-  /** The command may wait as long as the most patient of them; each is told when its own time is over. */
+  /** The command gets the latest of their deadlines; each keep-alive still times out at its own. */
   #submit(leases: ReadonlyMap<number, readonly PendingKeepAlive[]>): void {
     const { out, waits } = this.#parts;
     const sharing = [...leases.values()].flat();
@@ -82,7 +82,7 @@ export class KeepAlives implements Holder {
     }
   }
 
-  /** The command of all may wait on. It is not made yet when the time was over before this turn. */
+  /** The shared command may continue. It does not exist yet if the deadline had passed before this step. */
   onDeadline({ ticket, write }: PendingKeepAlive, stopping: boolean): void {
     const { out, node } = this.#parts;
     out.answer(ticket, lateness(write ?? unmade, node, stopping));

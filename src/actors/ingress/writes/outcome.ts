@@ -1,7 +1,7 @@
 /**
  * @module
- * What clients are told about their writes (docs/architecture/reads-and-writes.md). A write that may have been executed is
- * never called "not applied".
+ * The outcomes that clients receive for their writes (docs/architecture/reads-and-writes.md). A write that may have
+ * been executed is never reported as "not applied".
  */
 
 import { errorKinds } from "../../../base/errors/codes.ts";
@@ -12,16 +12,16 @@ import type { PendingWrite } from "./batch.ts";
 
 export const queueFull: Refusal = refusal("OVERLOADED", "too many bytes wait to be written at this node");
 export const queuedTooLong: Refusal = refusal("OVERLOADED", "too many bytes were ahead of the write at this node");
-export const leaderFull: Refusal = refusal("OVERLOADED", "the leader has as many uncommitted bytes as it takes");
+export const leaderFull: Refusal = refusal("OVERLOADED", "the leader has reached its limit of uncommitted bytes");
 export const overtaken: Refusal = refusal("LEADERSHIP_LOST", "a snapshot overtook the write");
 export const removedBefore: Refusal = refusal("NO_LEADER", "this node was removed from the cluster: ask a member");
 export const removedMeanwhile: Refusal = refusal("LEADERSHIP_LOST", "this node was removed from the cluster meanwhile");
 
 const late = refusal("TIMEOUT", "the write was proposed, and its time ran out before it was applied here");
-const leaderless = refusal("NO_LEADER", "no leader took the write in time");
+const leaderless = refusal("NO_LEADER", "no leader accepted the write in time");
 const behindOthers = refusal("OVERLOADED", "the write waited behind others until its time ran out");
 
-/** Whether a refusal is only of one copy of a write in the log. Another copy may have been executed before. */
+/** Whether a rejection applies only to one copy of a write in the log. Another copy may have been executed before. */
 const isOfOneCopy: Readonly<Record<ResultRefusal["kind"], boolean> & Partial<Record<Result["kind"], boolean>>> = {
   sessionForgotten: true,
   sessionsFull: true,
@@ -35,23 +35,23 @@ const isOfOneCopy: Readonly<Record<ResultRefusal["kind"], boolean> & Partial<Rec
   wrongRevision: false,
   keyChangedTwice: false,
   tooLarge: false,
-  settingRefused: false,
+  metadataRejected: false,
 };
 
-/** For a write whose result has come. */
+/** The outcome of a write whose result has arrived. */
 export function outcomeOf({ inDoubt }: PendingWrite, revision: number, result: Result): Outcome {
   return inDoubt && isOfOneCopy[result.kind] === true ? overtaken : { kind: "applied", revision, result };
 }
 
-/** The refusal as it may be given to this write. */
+/** Replaces a "not applied" error with LEADERSHIP_LOST if the write may have been executed. */
 export function refusalFor({ inDoubt }: PendingWrite, refused: Refusal): Refusal {
   const isUncertain = inDoubt && errorKinds[refused.code].outcome === "not-applied";
   return isUncertain ? refusal("LEADERSHIP_LOST", refused.detail) : refused;
 }
 
-/** For a client whose time is over while the write waits. `stopping`: the node's time is over. */
+/** The error for a write whose deadline has passed. `stopping`: it is the node's shutdown deadline. */
 export function lateness(
-  write: Pick<PendingWrite, "batch" | "inDoubt" | "refused">,
+  write: Pick<PendingWrite, "batch" | "inDoubt" | "rejected">,
   { leadership }: NodeView,
   stopping: boolean,
 ): Refusal {

@@ -1,7 +1,7 @@
 /**
  * @module
- * Writes on their way. They are encoded once, proposed in batches, and answered when they are applied here. A write is
- * proposed again if it certainly was not and never will be applied (docs/architecture/reads-and-writes.md).
+ * Pending writes. They are encoded once, proposed in batches, and get their response when they are applied here. A
+ * write is proposed again if it certainly was not and never will be applied (docs/architecture/reads-and-writes.md).
  */
 
 import { assert } from "../../../base/errors/assert.ts";
@@ -38,7 +38,7 @@ import { addsData, storageFullDetail } from "./storage-full.ts";
 
 type WriteRequest = Pick<Command, "operation" | "principal" | "idempotency">;
 
-/** Ticks for which results of what was committed before this node was removed may still be on their way. */
+/** After this node's removal, the ticks to wait for the results of writes that were committed before it. */
 const lastResultsTicks = 3;
 
 export class Proposals implements Holder {
@@ -46,16 +46,19 @@ export class Proposals implements Holder {
   readonly #gathering: Gathering;
   readonly #bySequence = new ById<PendingWrite>();
   readonly #underWay: UnderWay;
-  /** In the order of arrival; those that came back first. May hold settled ones. */
+  /** In arrival order, with requeued writes first. May contain settled writes. */
   #queue: PendingWrite[] = [];
   #lastSequence = 0;
   #bytes = 0;
-  /** Raft refused for want of a leader: nothing is proposed until something changes or a tick passes. */
+  /**
+   * Set when raft rejected a proposal for lack of a leader: nothing is proposed until leadership changes or a tick
+   * passes.
+   */
   #blocked = false;
-  /** When the queue was last held up for want of a leader. */
+  /** When the queue was last blocked for lack of a leader. */
   #heldUpAtMs = 0;
   #wakeAtMs = 0;
-  /** Since this node has known that it was removed. */
+  /** Ticks since this node learned that it was removed. */
   #ticksRemoved = 0;
 
   constructor(parts: Parts) {
@@ -68,7 +71,7 @@ export class Proposals implements Holder {
     return this.#underWay.places;
   }
 
-  /** When `flush` is to be called again although nothing happens; 0 for never. */
+  /** When `flush` must be called again without any input; 0 for never. */
   get wakeAtMs(): number {
     return this.#wakeAtMs;
   }
@@ -126,7 +129,7 @@ export class Proposals implements Holder {
     return write;
   }
 
-  /** What waits here is dropped; what raft has keeps its place until its fate is known, or its time over. */
+  /** Drops a queued write. A proposed one keeps its slot until its outcome is known or its deadline passes. */
   onCancelled(write: PendingWrite): void {
     write.awaited = false;
     if (write.batch === null) this.#settle(write);
@@ -134,8 +137,8 @@ export class Proposals implements Holder {
   }
 
   /**
-   * Proposes what waits, as far as the bounds allow and unless it gathers: the whole turn in one batch when it fits. Refuses
-   * what has waited too long.
+   * Proposes the queued writes, as far as the limits allow and unless group commit delays them: all in one batch if
+   * they fit. Rejects writes that have waited too long.
    */
   flush(): void {
     const { limits, node } = this.#parts;
@@ -155,7 +158,7 @@ export class Proposals implements Holder {
     this.#refuseLate(node.nowMs - limits.queuedMsMax);
   }
 
-  /** Takes writes from the queue at `from` for one batch; gives where the next begins. */
+  /** Proposes one batch from the queue, starting at `from`. Returns where the next batch starts. */
   #propose(from: number): number {
     const { limits, out, node } = this.#parts;
     const writes: PendingWrite[] = [];
@@ -185,11 +188,11 @@ export class Proposals implements Holder {
     assert(batch.term === 0, "a proposal is accepted once");
     batch.term = message.term;
     this.#underWay.onTaken(batch, this.#parts.node.nowMs);
-    // Results travel on another edge: a later term may have been applied before this word arrived.
+    // Results use another channel, so a later term may have been applied before this message arrived.
     if (message.term < this.#parts.node.appliedTerm) this.#onLost(batch);
   }
 
-  /** Also after a proposal was accepted: it was handed on, and the leader that it reached refused it. */
+  /** May follow `onAccepted`: raft forwarded the proposal, and the leader rejected it. */
   onRefused(message: ProposalRefused): void {
     const batch = this.#underWay.get(message.proposalId);
     if (batch === undefined) return;
@@ -206,7 +209,7 @@ export class Proposals implements Holder {
     this.#takeBack(batch, true);
   }
 
-  /** An entry of a later term is applied: what was accepted before and has no result is lost for certain. */
+  /** An entry of a later term was applied, so batches of earlier terms that have no result are certainly lost. */
   onTermApplied(): void {
     const { appliedTerm } = this.#parts.node;
     for (const batch of [...this.#underWay.values()].reverse()) {
@@ -219,7 +222,7 @@ export class Proposals implements Holder {
     this.#takeBack(batch, false);
   }
 
-  /** Puts what is in no log, and never will be, in front of the queue again. */
+  /** Moves writes that are in no log, and never will be, back to the front of the queue. */
   #takeBack(batch: Batch, refused: boolean): void {
     const back: PendingWrite[] = [];
     for (const write of batch.writes) {
@@ -233,8 +236,8 @@ export class Proposals implements Holder {
   }
 
   /**
-   * An installed snapshot holds the state after commands whose results nobody knows. One with an idempotency key is
-   * proposed again: it is executed if it was not, and answered as the first time if it was.
+   * An installed snapshot may include commands whose results are unknown here. A write with a request id is proposed
+   * again: it is either executed then, or gets its stored result.
    */
   onOvertaken(term: number): void {
     if (term === 0) return;
@@ -259,7 +262,7 @@ export class Proposals implements Holder {
   onResult([sequence, revision, wire]: WireResult): void {
     const write = this.#bySequence.get(sequence);
     if (write === undefined) return;
-    // Raft says so as well, but in no hurry.
+    // Raft reports the acceptance too, but its message may be deferred.
     if (write.batch !== null) this.#underWay.onTaken(write.batch, this.#parts.node.nowMs);
     this.#settle(write);
     this.#gathering.onAnswered(this.#parts.node.nowMs);
@@ -274,7 +277,7 @@ export class Proposals implements Holder {
     else onOutcome(outcome, milestones);
   }
 
-  /** Something has changed: refused proposals are worth another try. */
+  /** Leadership has changed, so rejected proposals are worth a retry. */
   unblock(): void {
     this.#blocked = false;
   }
@@ -287,18 +290,18 @@ export class Proposals implements Holder {
     if (this.#queue.length > 2 * this.#bySequence.size) this.#queue = this.#queue.filter((write) => !write.settled);
   }
 
-  /** This node was removed: what it has not proposed certainly does not happen, and will not through it. */
+  /** This node was removed: the writes that it has not proposed are certainly not applied. */
   #refuseQueue(): void {
     for (const write of this.#queue) if (!write.settled) this.#refuse(write, removedBefore);
     this.#queue = [];
   }
 
-  /** This node was removed: nobody tells it any more what became of what it has proposed. */
+  /** This node was removed, and will not learn the outcome of its proposals. */
   #giveUpProposed(): void {
     for (const write of this.#bySequence.values()) if (write.batch !== null) this.#refuse(write, removedMeanwhile);
   }
 
-  /** Refuses what has waited here since `sinceMs` or longer although raft took writes all the while. */
+  /** Rejects writes that have been queued since `sinceMs` or longer, although raft accepted writes all that time. */
   #refuseLate(sinceMs: number): void {
     if (this.#heldUpAtMs > sinceMs) return;
     for (const write of this.#queue) {
@@ -317,7 +320,7 @@ export class Proposals implements Holder {
     if (write.awaited) this.#tell(write, refusalFor(write, refused));
   }
 
-  /** Forgets the write. */
+  /** Removes the write from all tables. */
   #settle(write: PendingWrite): void {
     write.settled = true;
     this.#bytes -= write.command.length;

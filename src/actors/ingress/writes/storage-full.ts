@@ -1,6 +1,6 @@
 /**
  * @module
- * Which writes are refused while disks are nearly full, and what is said of it.
+ * Which writes are rejected while disks are nearly full, and the error detail and alarm for that.
  */
 
 import { unreachable } from "../../../base/errors/assert.ts";
@@ -8,7 +8,7 @@ import type { Operation } from "../../../kv/command.ts";
 import type { TransactionOperation } from "../../../kv/transaction.ts";
 import type { SpaceChanged } from "../../protocol/ingress-raft.ts";
 
-/** May it leave more behind than there was? What deletes, compacts, or keeps a lease alive goes on. */
+/** Whether the operation may increase the stored data. Deletions, compactions and keep-alives stay allowed. */
 export function addsData(operation: Operation | TransactionOperation): boolean {
   switch (operation.kind) {
     case "put":
@@ -20,7 +20,7 @@ export function addsData(operation: Operation | TransactionOperation): boolean {
       // An operator who has lost all tokens needs a new one to delete anything. `settingsBytesMax` bounds their size.
       return operation.value !== null && operation.space !== "tokens";
     case "txn":
-      // Which branch is taken shows only when it is applied.
+      // The branch is only known when the transaction is applied.
       return operation.transaction.success.some(addsData) || operation.transaction.failure.some(addsData);
     case "get":
     case "range":
@@ -48,8 +48,8 @@ export function spaceAlarms(space: SpaceChanged): readonly object[] {
   const stopped = short.filter(({ room }) => room === "none").map(({ id }) => id);
   const parts = [
     storageFullDetail(space),
-    refusing ? "new data is refused" : "the others are a quorum and take new data",
-    ...(stopped.length === 0 ? [] : [`without room for more entries: ${stopped.join(", ")}`]),
+    refusing ? "new data is rejected" : "the others are a quorum and accept new data",
+    ...(stopped.length === 0 ? [] : [`without space for more entries: ${stopped.join(", ")}`]),
   ];
   return [{ kind: "storage-full", nodes: short.map(({ id }) => id), refusing, detail: parts.join("; ") }];
 }

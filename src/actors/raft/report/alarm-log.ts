@@ -1,6 +1,6 @@
 /**
  * @module
- * What an operator is told of alarms: one line when one is raised, one when it ends.
+ * Logs one line when a state mismatch alarm is raised, and one when it is cleared.
  */
 
 import type { MemberHealth, SpaceChanged, StateMismatch } from "../../protocol/ingress-raft.ts";
@@ -15,7 +15,9 @@ export class AlarmNews {
     this.#say = say;
   }
 
-  /** Called once a turn, with the same array as long as nothing has changed; by one that does not lead, with none. */
+  /**
+   * Called once per step, with the same array while nothing has changed. It is empty unless this node is the leader.
+   */
   onAlarms(alarms: readonly StateMismatch[], leads: boolean): void {
     const before = this.#seen;
     if (alarms === before) return;
@@ -47,7 +49,9 @@ export class VoterAlarmLog {
     this.#log = log;
   }
 
-  /** Called once a turn, with the same array while nothing has changed. It is empty unless this node is the leader. */
+  /**
+   * Called once per step, with the same array while nothing has changed. It is empty unless this node is the leader.
+   */
   onHealth(members: readonly MemberHealth[]): void {
     if (members === this.#members) return;
     const [before, after] = [voterAlarms(this.#members), voterAlarms(members)];
@@ -76,15 +80,15 @@ export class SpaceNews {
     this.#say = say;
   }
 
-  /** Called once a turn. */
+  /** Called once per step. */
   onSpace({ refusing, short }: SpaceChanged, leads: boolean): void {
     if (refusing === this.#isRefusing) return;
     this.#isRefusing = refusing;
     if (!leads) return;
-    if (!refusing) return this.#say("info", "new data is taken again: the disks have room");
+    if (!refusing) return this.#say("info", "new data is accepted again: the disks have free space");
     const members = short.map(({ id }) => id).join(", ");
     const message =
-      `new data is refused with 507, because disks are nearly full: ${members}. ` +
+      `new data is rejected with 507, because disks are nearly full: ${members}. ` +
       "Free space there, or delete keys and compact";
     this.#say("warn", message, { members });
   }

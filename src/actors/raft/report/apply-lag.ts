@@ -1,6 +1,6 @@
 /**
  * @module
- * How long the store takes for what it is handed: entries go there as soon as they are committed and durable here.
+ * Measures how long the store takes to apply entries. They are sent to it once they are committed and locally durable.
  */
 
 import type { LogIndex } from "../../../raft/types.ts";
@@ -11,7 +11,7 @@ interface HandedOn {
   readonly atMs: number;
 }
 
-/** Batches under way that are timed; those above are not. */
+/** The maximum number of batches in flight that are timed; further ones are not. */
 const batchesMax = 1024;
 
 export class ApplyLag {
@@ -23,12 +23,12 @@ export class ApplyLag {
     this.#board = board;
   }
 
-  /** Everything up to `lastIndex` has gone to the store. */
+  /** All entries up to `lastIndex` were sent to the store. */
   onHandedOn(lastIndex: LogIndex, nowMs: number): void {
     if (this.#underWay.length < batchesMax) this.#underWay.push({ lastIndex, atMs: nowMs });
   }
 
-  /** Everything up to `index` is applied, the last of it since `appliedAtMs`. */
+  /** All entries up to `index` are applied, the last of them at `appliedAtMs`. */
   onApplied(index: LogIndex, appliedAtMs: number): void {
     let applied = 0;
     for (const { lastIndex, atMs } of this.#underWay) {
@@ -39,7 +39,7 @@ export class ApplyLag {
     if (applied > 0) this.#underWay.splice(0, applied);
   }
 
-  /** An installed snapshot has replaced what was under way: it will never be applied. */
+  /** An installed snapshot has replaced the batches in flight, which will never be applied. */
   onReplaced(): void {
     this.#underWay = [];
   }

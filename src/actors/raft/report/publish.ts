@@ -1,6 +1,6 @@
 /**
  * @module
- * Where this node's raft stands, for everybody to see.
+ * Publishes this node's Raft status in the shared counters.
  */
 
 import { roleNumbers } from "../../protocol/status.ts";
@@ -33,7 +33,7 @@ export function showOnBoard(
   board.set("peerQueueBytes", peerQueueBytes);
   board.set("stateMismatches", comparison.alarms.length);
   board.set("storageFull", space.shown.refusing ? 1 : 0);
-  // Last: by it others know that the cells above say something.
+  // Set last: it signals to other threads that the cells above are valid.
   board.set("raftStarted", 1);
 }
 
@@ -61,7 +61,7 @@ export class HeartbeatGauge {
     this.#heardAtMs = nowMs;
   }
 
-  /** The next round that goes out is the first of a new leadership. */
+  /** Resets the gauge, so that the first heartbeat of a later leadership records no gap. */
   onNotLeading(): void {
     this.#sentAtMs = null;
   }

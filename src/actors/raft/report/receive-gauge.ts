@@ -1,6 +1,6 @@
 /**
  * @module
- * Publishes on the board whether this node is receiving a snapshot.
+ * Publishes in the shared counters whether this node is receiving a snapshot.
  */
 
 import type { Board } from "../../runtime/shared-counters.ts";
@@ -35,7 +35,7 @@ export class ReceiveGauge {
     this.#idleAtMs = 0;
   }
 
-  /** Called once a turn. */
+  /** Called once per step. */
   publish(): void {
     if (this.#idleAtMs !== 0 && this.#now() >= this.#idleAtMs) this.#idleAtMs = 0;
     this.#board.set("receivingSnapshot", this.#storing > 0 || this.#idleAtMs !== 0 ? 1 : 0);

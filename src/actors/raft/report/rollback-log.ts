@@ -1,6 +1,6 @@
 /**
  * @module
- * What an operator is told when a disk was set back to an earlier time, and when nothing but a refill helps any more.
+ * Logs a rollback of this node's data directory, and stops the node if it needs a resync or has diverged.
  */
 
 import { DivergedError, LostDataError } from "../../../base/errors/balsa-error.ts";
@@ -24,25 +24,28 @@ export class InquiryNews {
     this.#say = say;
   }
 
-  /** Called once a turn. Throws a LostDataError when the cluster has to refill this node, and a DivergedError when it must not. */
+  /**
+   * Called once per step. Throws a LostDataError if this node must resync from its cluster, and a DivergedError if it
+   * must not.
+   */
   onTurn(core: RaftState): void {
     const { inquiry, currentTerm: term, log } = core;
     const leaderId = inquiry?.contradictedBy ?? null;
     if (leaderId !== null) throw new DivergedError(divergence(core, leaderId));
     const found = inquiry?.setBack ?? null;
     if (found === null) {
-      if (this.#isTold) this.#say("info", "every voter has answered: this node votes again", { term });
+      if (this.#isTold) this.#say("info", "every voter has responded: this node votes again", { term });
       this.#isTold = false;
       return;
     }
     const loss =
       found.by === core.id
         ? `this data directory has lost what it once held: its log ends at entry ${log.lastIndex}`
-        : `this data directory was set back to an earlier time: it ends at entry ${log.lastIndex} of term ${term}, and ` +
+        : `this data directory was rolled back to an earlier time: it ends at entry ${log.lastIndex} of term ${term}, and ` +
           `${found.by} knows that it held entry ${found.reach.index} of term ${found.reach.term}`;
     if (isBeyondForgiving(core)) throw new LostDataError(loss);
     if (this.#isTold) return;
     this.#isTold = true;
-    this.#say("error", `${loss}. It neither votes nor acknowledges until every voter has answered`, { term });
+    this.#say("error", `${loss}. It neither votes nor acknowledges until every voter has responded`, { term });
   }
 }

@@ -1,6 +1,6 @@
 /**
  * @module
- * What an operator is told of leadership and of this node's own place among the members: one line a change.
+ * Logs one line for each change of leadership or membership.
  */
 
 import type { LogIndex, NodeId, Term } from "../../../raft/types.ts";
@@ -15,7 +15,7 @@ export class StatusNews {
   #seen: LeadershipChanged | null = null;
   #told: { readonly term: Term; readonly leaderId: NodeId | null } | null = null;
   #isMisplacementTold = false;
-  /** Whether the others have known this node where it is. */
+  /** Whether the configuration has ever listed this node's current addresses. */
   #wasPlaced = false;
   #toldMembers = "";
   #toldRole = "";
@@ -27,12 +27,12 @@ export class StatusNews {
     this.#say = say;
   }
 
-  /** Before the core begins, so that nobody is told of an address that was not known yet. */
+  /** Called before the core starts, so that no line shows an address that is not known yet. */
   setAddresses(advertised: AdvertisedAddresses): void {
     this.#advertised = advertised;
   }
 
-  /** Called once a turn, with the same object as long as nothing has changed. */
+  /** Called once per step, with the same object while nothing has changed. */
   onStatus(status: LeadershipChanged, commitIndex: LogIndex): void {
     if (status === this.#seen) return;
     if (this.#seen === null) this.#tellOutside(status, commitIndex);
@@ -52,7 +52,7 @@ export class StatusNews {
     this.#say("info", message, { term, index: commitIndex, leader: leaderId, role });
   }
 
-  /** Candidacies that come to nothing are of interest only to who looks for the reason. */
+  /** At debug level: failed candidacies matter only for troubleshooting. */
   #tellRole({ term, role }: LeadershipChanged, commitIndex: LogIndex): void {
     if (role === this.#toldRole) return;
     this.#toldRole = role;
@@ -69,7 +69,10 @@ export class StatusNews {
     this.#say("info", members, { term, index: commitIndex });
   }
 
-  /** Of a node that comes back: whether it was removed, or is to be told by the leader what it missed, it cannot know. */
+  /**
+   * A restarted node that its configuration does not list cannot know whether it was removed or has only missed
+   * entries.
+   */
   #tellOutside({ term, configuration }: LeadershipChanged, commitIndex: LogIndex): void {
     const { voters, members } = configuration;
     const { nodeId } = this.#config.identity;
@@ -90,11 +93,13 @@ export class StatusNews {
     this.#say("warn", message, fields);
   }
 
-  /** A node that was started elsewhere than the others look for it is unreachable, and nothing else would say so. */
+  /**
+   * A node whose addresses differ from those in the configuration is unreachable, and nothing else would report that.
+   */
   #tellMisplacement({ term, configuration }: LeadershipChanged): void {
     const { identity } = this.#config;
     const known = configuration.members[identity.nodeId];
-    // On its first start after a restore, it has not told anybody yet.
+    // On its first start after a restore, it has not announced its addresses yet.
     if (known === undefined || known.raftAddr === "" || this.#isMisplacementTold) return;
     const knownAs = `${known.httpAddr} / ${known.raftAddr}`;
     const says = `${this.#advertised.httpAdvertise} / ${this.#advertised.raftAdvertise}`;
@@ -103,7 +108,7 @@ export class StatusNews {
       return;
     }
     this.#isMisplacementTold = true;
-    // It tells them when it starts. Whoever changes its addresses while it runs may be about to start it there.
+    // A node announces its addresses at startup. If they change while it runs, the operator may be about to move it.
     const remedy = this.#wasPlaced
       ? "start it there, or change them back with balsa member update"
       : "it will tell them";
@@ -112,7 +117,7 @@ export class StatusNews {
   }
 }
 
-/** Empty when there are none. */
+/** Empty if there are no ids. */
 function listed(what: string, ids: readonly NodeId[]): string {
   return ids.length === 0 ? "" : `${what} ${ids.join(", ")}`;
 }

@@ -1,6 +1,6 @@
 /**
  * @module
- * From what the core wants to what goes out on each edge.
+ * Translates the core's effects into messages for the log, the peers, the store and ingress.
  */
 
 import { assert } from "../../../base/errors/assert.ts";
@@ -30,7 +30,7 @@ function toLog(state: RaftActorState, core: Effects, effects: RaftActorEffects):
     effects.toLog.push({ kind: "append", writeId, term, lastIndex, hardState, firstIndex, entries: packed });
   }
   for (const ask of readEntries) effects.toLog.push({ kind: "read", ...ask });
-  // After the append: that one still ends where the log did before the snapshot.
+  // After the append, which still refers to the log as it was before the snapshot.
   if (installSnapshot !== null) effects.toLog.push({ kind: "reset", snapshot: installSnapshot });
   if (compactTo !== null) effects.toLog.push({ kind: "compact", index: compactTo, snapshot: newestSnapshot(state) });
   if (remember !== null) effects.toLog.push({ kind: "remember", ...remember });
@@ -42,7 +42,7 @@ function toPeers(state: RaftActorState, core: Effects, effects: RaftActorEffects
     effects.toPeers.push({ message, entries });
   }
   for (const { to, message } of core.sendSnapshots) {
-    assert(message.kind === "installSnapshotRequest", "a snapshot goes with the message that offers it");
+    assert(message.kind === "installSnapshotRequest", "a snapshot is sent with the message that offers it");
     state.lastTransfer += 1;
     state.transfers.set(to, state.lastTransfer);
     effects.sendSnapshots.push({ to, transfer: state.lastTransfer, message, snapshot: message.snapshot });
@@ -57,12 +57,13 @@ function toStore(state: RaftActorState, core: Effects, effects: RaftActorEffects
   const started = startedCore(state);
   state.packed.release(started.log.emittedIndex);
   const isHalfFull = started.applying.bytes > started.options.applyingBytesMax / 2;
-  // Members change when they are applied, and more is handed on when there is room: neither may wait for a tick.
+  // Membership changes take effect when applied, and more entries are sent when there is capacity: neither may wait for
+  // a tick.
   const awaited = configurations.length > 0 || isHalfFull || hasMoreToApply(started);
   effects.toStore.push({ kind: "apply", firstIndex: first.index, entries, configurations, awaited });
 }
 
-/** The configuration after each change among the entries: the state keeps the newest beside its data. */
+/** The configuration after each change among the entries. The store saves the newest with its data. */
 function configurationsAfter(state: RaftActorState, entries: readonly Entry[]): Configuration[] {
   const configurations: Configuration[] = [];
   for (const entry of entries) {

@@ -1,11 +1,11 @@
 /**
  * @module
- * The same log must make the same state everywhere: each member tells the leader of its marks, and the leader holds
- * them against its own.
+ * Detects diverging states. The same log must produce the same state everywhere, so each member sends its state hashes
+ * to the leader, which compares them with its own.
  *
- * A mark that is lost is not sent again: states that differ go on to differ, so the next one shows it too. No node is
- * stopped then. Two marks do not say which of them is wrong, and a stopped voter is one less for the next loss. A command
- * that every node executes differently would stop them all.
+ * A lost hash is not resent: states that differ keep differing, so the next hash shows it too. No node is stopped. Two
+ * hashes do not show which state is wrong, and a stopped voter lowers the fault tolerance. A command that every node
+ * executes differently would stop them all.
  */
 
 import type { StateMark } from "../../../kv/machine/machine.ts";
@@ -16,7 +16,7 @@ import type { StateMismatch } from "../../protocol/ingress-raft.ts";
 import type { RaftActorEffects } from "../input.ts";
 import type { RaftActorState } from "../state.ts";
 
-/** A member may lag behind its leader by so many marks and still be compared. */
+/** A member may lag this many state hashes behind its leader and still be compared. */
 export const ownMarksMax = 16;
 
 export function onOwnMark(state: RaftActorState, core: RaftState, mark: StateMark, effects: RaftActorEffects): void {
@@ -40,7 +40,7 @@ export function onPeerMark(
   compare(state, from, effects);
 }
 
-/** Only a leader hears of marks, and only of those who are members. */
+/** Drops the hashes and alarms of former members, and all of them if this node is not the leader. */
 export function onLeadershipChanged(state: RaftActorState, core: RaftState, effects: RaftActorEffects): void {
   const { heard, alarms } = state.comparison;
   const { role, configuration } = statusOf(core);
@@ -50,7 +50,7 @@ export function onLeadershipChanged(state: RaftActorState, core: RaftState, effe
   if (left.length < alarms.length) setAlarms(state, left, effects);
 }
 
-/** Raises an alarm, or ends it, once both have a mark of the same index. */
+/** Raises or clears an alarm, once both nodes have a state hash for the same index. */
 function compare(state: RaftActorState, nodeId: NodeId, effects: RaftActorEffects): void {
   const { own, heard, alarms } = state.comparison;
   const other = heard.get(nodeId);

@@ -1,6 +1,6 @@
 /**
  * @module
- * What this node's clients want: commands, reads, changes of members, a look at the followers.
+ * Handles requests from ingress: commands, reads, membership changes and follower progress.
  */
 
 import { unreachable } from "../../../base/errors/assert.ts";
@@ -37,7 +37,7 @@ export function onIngress(
     case "inspect":
       return inspect(state, state.core, message.inspectId, effects, nowMs);
     case "showConfiguration":
-      // Ingress asks with indices that never fall.
+      // The indexes that ingress sends never decrease.
       state.configurationAwaitedAt = message.appliedIndex;
       return;
     default:
@@ -45,7 +45,7 @@ export function onIngress(
   }
 }
 
-/** Before log and store have opened there is no leader to ask. */
+/** Rejects a request that arrives before the log and the store have opened, when no leader is known. */
 function refuse(message: IngressToRaft, effects: RaftActorEffects): void {
   const reason: ProposalRefusal = "noLeader";
   switch (message.kind) {
@@ -63,14 +63,14 @@ function refuse(message: IngressToRaft, effects: RaftActorEffects): void {
     case "transferLeadership":
       return;
     case "showConfiguration":
-      // It is asked only after a read was granted.
+      // Only sent after a read was granted.
       return;
     default:
       unreachable(message);
   }
 }
 
-/** The commands as views of the slab that they came in. */
+/** The commands, as views into the slab that carried them. */
 function commandsOf({ slab, ends }: Propose): Uint8Array[] {
   const commands: Uint8Array[] = [];
   let start = 0;

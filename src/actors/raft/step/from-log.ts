@@ -1,6 +1,6 @@
 /**
  * @module
- * What the log says: what it held, what is durable now, and entries read back.
+ * Handles messages from the log actor: its initial contents, durable writes, and entries read back.
  */
 
 import { unreachable } from "../../../base/errors/assert.ts";
@@ -12,7 +12,7 @@ import type { RaftActorEffects } from "../input.ts";
 import { type RaftActorState, startedCore } from "../state.ts";
 import { bootWhenOpened } from "./start-core.ts";
 
-/** May it wait for the next turn, since nothing follows from it now? */
+/** Whether the message may wait for the next step, because it has no immediate consequence. */
 export function mayWait({ core }: RaftActorState, message: LogToRaft): boolean {
   return message.kind === "persisted" && core !== null && isRoutineWrite(core, message.lastIndex);
 }
@@ -42,19 +42,19 @@ export function onLog(state: RaftActorState, message: LogToRaft, effects: RaftAc
   }
 }
 
-/** The allowance falls when history is dropped or the disk fills, also while the log stands still. */
+/** The allowance can fall while the log does not grow: when history is dropped or the disk fills. */
 export function onAllowanceSeen(state: RaftActorState, bytes: number, effects: RaftActorEffects): void {
   const hasFallen = bytes < state.logAllowanceBytes;
   state.logAllowanceBytes = bytes;
   if (hasFallen) takeSnapshotWhenDue(state, effects);
 }
 
-/** Where room is scarce, a log is cut as soon as that frees so much. */
+/** When disk space is scarce, the log is compacted once it exceeds this size. */
 const scarceLogBytes = 1024 * 1024;
 
 /**
- * A snapshot is due when the log has outgrown the bound and half of what the last snapshot took; and by half as much what
- * that one left of it: the entries that are kept for followers may be larger than the bound by themselves.
+ * A snapshot is due when the log exceeds `bound` and has grown by half of it since the last one. `bound` is at least
+ * half the last snapshot's size. Entries retained for followers may exceed `bound` alone.
  */
 export function takeSnapshotWhenDue(state: RaftActorState, effects: RaftActorEffects): void {
   if (state.snapshotUnderWay || state.core === null) return;

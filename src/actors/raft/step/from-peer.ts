@@ -1,6 +1,6 @@
 /**
  * @module
- * What other nodes' raft actors ask beside the core's own messages.
+ * Handles service messages: those from other nodes' raft actors that are not for the core.
  */
 
 import { unreachable } from "../../../base/errors/assert.ts";

@@ -1,7 +1,7 @@
 /**
  * @module
- * What the store says: what is applied, and how snapshots fare. Chunks on their way to or from a peer are
- * the thread's own business and do not come here.
+ * Handles messages from the store: the applied index, and the results of snapshot work. Snapshot chunks for or from a
+ * peer bypass the step function.
  */
 
 import { unreachable } from "../../../base/errors/assert.ts";
@@ -23,7 +23,7 @@ export function onStore(state: RaftActorState, message: StoreToRaft, effects: Ra
       state.storeOpened = message;
       return bootWhenOpened(state, effects);
     case "applied":
-      // The board has shown it already; this message is what woke the actor.
+      // The shared counters already have this index; the message serves to wake the actor.
       return onAppliedSeen(state, message.index);
     case "snapshotTaken":
       return onSnapshotTaken(state, message, effects);
@@ -33,7 +33,7 @@ export function onStore(state: RaftActorState, message: StoreToRaft, effects: Ra
       return onSnapshotInstalled(state, message, effects);
     case "storeProposal": {
       const core = startedCore(state);
-      // It belongs to a leader. Who is none any more does not hand it on: the next leader's store knows as well.
+      // Only a leader proposes these. A former leader drops them: the next leader's store will propose the same.
       if (statusOf(core).role !== "leader") return;
       const { lastIndex } = core.log;
       const proposal = { kind: "commands", commands: message.commands } as const;
@@ -57,11 +57,11 @@ export function onStore(state: RaftActorState, message: StoreToRaft, effects: Ra
 }
 
 /**
- * Takes note of how far the state has come.
+ * Records the store's applied index.
  *
- * Late is safe: the index only bounds what is under way and what may be compacted, and the configuration counts from
- * when it is noted. What must not wait for the next turn is awaited (`Apply`). While a snapshot is installed the
- * state may show an index of which the core has not heard yet; then only `snapshotInstalled` counts.
+ * A delay is safe: the index only bounds what is in flight and what may be compacted, and a configuration takes effect
+ * when it is recorded. Entries that must not wait for the next step are marked as awaited (`Apply`). During a snapshot
+ * installation the store may publish an index that the core does not know yet; then only `snapshotInstalled` counts.
  */
 export function onAppliedSeen(state: RaftActorState, index: LogIndex): void {
   const { core } = state;
@@ -78,7 +78,7 @@ function onSnapshotTaken(
 ): void {
   state.snapshotUnderWay = false;
   if (message.snapshot === null) return;
-  // One that was installed meanwhile stands for more; the file of this one may be gone already.
+  // A snapshot that was installed meanwhile covers more, and this one's file may already be deleted.
   if (message.snapshot.lastIncludedIndex <= (state.newestSnapshot?.lastIncludedIndex ?? 0)) return;
   state.snapshotBytes = message.bytes;
   state.logBytesLeast = state.logBytes;
@@ -110,7 +110,7 @@ function onSnapshotInstalled(
     onAppliedTo(state.freshness, snapshot.lastIncludedIndex);
     return;
   }
-  // At the start: the state had to be brought up to where the log begins.
+  // At startup: the state had to catch up to the start of the log.
   const { lastIncludedIndex: appliedIndex, lastIncludedTerm: appliedTerm, configuration } = snapshot;
   state.storeOpened = { kind: "opened", appliedIndex, appliedTerm, configuration };
   bootWhenOpened(state, effects);

@@ -88,7 +88,8 @@ function observe(state: RaftActorState, core: RaftState, member: ProgressView, n
   if (record.reportAgeMs >= windowMs) record.report = null;
 
   const gap = gapOf(core, Math.min(matchIndex, record.report?.appliedIndex ?? matchIndex));
-  // Time during which the member is away does not count as lag: after a restart it gets a whole window to catch up.
+  // Time during which the member is unreachable does not count as lag: after a restart it gets a full window to catch
+  // up.
   if (record.silentMs >= windowMs) record.lag = null;
   else if (responds) {
     record.lag ??= createLag(gap);

@@ -1,6 +1,6 @@
 /**
  * @module
- * How far each member's log reaches: only the leader knows, so any other node asks it.
+ * Reports each member's replication progress. Only the leader knows it, so other nodes query the leader.
  */
 
 import type { RaftState } from "../../../raft/state.ts";
@@ -10,7 +10,7 @@ import type { RaftActorEffects } from "../input.ts";
 import type { RaftActorState } from "../state.ts";
 import { isHealthy } from "./health.ts";
 
-/** Ticks after which an ask that the leader has not answered is answered empty. */
+/** The ticks after which a query without a response from the leader returns an empty result. */
 const inspectionTicks = 10;
 
 export function inspect(

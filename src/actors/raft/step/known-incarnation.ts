@@ -1,6 +1,6 @@
 /**
  * @module
- * Which data directory (incarnation) this node expects to meet under another node's id.
+ * The incarnation (data directory) that this node expects for each peer's id.
  */
 
 import { incarnationOf } from "../../../raft/members/configuration.ts";
@@ -10,8 +10,8 @@ import type { FromPeer } from "../input.ts";
 import type { RaftActorState } from "../state.ts";
 
 /**
- * Empty: any. A leader is who leads, also where this node has yet to apply the change that let its directory in; for all
- * others the applied configuration decides.
+ * Empty means any. The current leader's incarnation is accepted even before this node applies the change that admitted
+ * it. For all other nodes the applied configuration decides.
  */
 export function expectedIncarnation(state: RaftActorState, nodeId: NodeId): string {
   const { core } = state;
@@ -22,15 +22,16 @@ export function expectedIncarnation(state: RaftActorState, nodeId: NodeId): stri
 }
 
 /**
- * While this is false, the members may have changed without this node, and other directories are let in. A node that must
- * not campaign, such as a learner, goes on naming a leader that is long silent. So it is not enough that it names one.
+ * Whether a leader was in contact within the election timeout. If not, the members may have changed unnoticed, so other
+ * incarnations are admitted. `leaderId` alone is not enough: a node that cannot campaign, such as a learner, keeps it
+ * indefinitely.
  */
 export function hearsLeader({ core }: RaftActorState): boolean {
   if (core === null || core.leaderId === null) return false;
   return core.role === "leader" || core.electionElapsedTicks < core.randomizedTimeoutTicks;
 }
 
-/** Remembers who spoke as the present leader; called when the core has taken the message. */
+/** Records the current leader's incarnation. Called after the core has processed the message. */
 export function noteLeader(state: RaftActorState, { message, incarnation }: FromPeer): void {
   const { core } = state;
   if (core === null || core.leaderId !== message.from || core.currentTerm !== message.term) return;

@@ -1,7 +1,7 @@
 /**
  * @module
- * What a tick brings beside the core's own: asks that grew old, and a read index of the actor's own so that
- * this node knows how fresh it is.
+ * The actor's work on a tick besides the core's: it expires old queries, and requests a read index to track its
+ * freshness.
  */
 
 import { step } from "../../../raft/step.ts";
@@ -30,8 +30,8 @@ export function onTick(
 }
 
 /**
- * Asks for a read index if that is due. A follower does so with its answer to a heartbeat, if one was heard in this turn: that
- * wakes the leader anyway. It asks at a tick only if none comes.
+ * Requests a read index if one is due. A follower sends the request with its response to a heartbeat from this step,
+ * which wakes the leader anyway. It requests one on a tick only if no heartbeat arrives.
  */
 export function confirmFreshness(state: RaftActorState, nowMs: number, isHeard: boolean): void {
   const { core, freshness, config } = state;
@@ -40,7 +40,7 @@ export function confirmFreshness(state: RaftActorState, nowMs: number, isHeard: 
   const dueTicks = waitsForHeartbeat ? 2 * ownReadTicks : ownReadTicks;
   const askedLately = nowMs - freshness.newestAskMs < (ownReadTicks - 0.5) * config.options.tickMs;
   if ((!isHeard && state.ticksSinceOwnRead < dueTicks) || askedLately) return;
-  // One ask of ours at a time: without a leader the core would gather them.
+  // One request at a time: without a leader they would pile up in the core.
   if (freshness.asked.has(state.ownReadId)) return;
   state.ticksSinceOwnRead = 0;
   state.ownReadId += 1;

@@ -1,6 +1,6 @@
 /**
  * @module
- * Who leads and who belongs, told to those who want to know when it changes.
+ * Notifies ingress, the store and the peer links when leadership or membership changes.
  */
 
 import { awaitedVoters } from "../../../raft/rollback/awaited.ts";
@@ -36,7 +36,9 @@ export function showStatus(state: RaftActorState, core: RaftState, effects: Raft
   effects.toStore.push({ kind: "leading", leading: leadingTerm !== null, term });
 }
 
-/** After `showStatus`, so that the configuration arrives before the word that it is the one that ingress waits for. */
+/**
+ * Called after `publishStatus`, so that ingress receives the configuration before the confirmation that it is current.
+ */
 export function confirmConfiguration(state: RaftActorState, { log }: RaftState, effects: RaftActorEffects): void {
   if (state.configurationAwaitedAt === null || log.appliedIndex < state.configurationAwaitedAt) return;
   state.configurationAwaitedAt = null;

@@ -1,10 +1,10 @@
 /**
  * @module
- * Who in the cluster is short of disk space, and whether new data is refused for it.
+ * Tracks which members are low on disk space, and whether the cluster rejects new data because of it.
  *
- * A leader refuses new data when its own disk is short, or those of so many voters that the others are no quorum. Every
- * node then answers 507 by itself, before anything is proposed. What frees space goes on everywhere. The word travels in
- * messages that may be lost: it is repeated, and what is not repeated is forgotten.
+ * A leader rejects new data if its own disk is low, or if the voters with enough space are not a quorum. Every node
+ * then responds 507 by itself, before anything is proposed. Operations that free space still work everywhere. Notices
+ * may be lost, so they are repeated, and expire if they are not.
  */
 
 import { quorumReached } from "../../../raft/members/quorum.ts";
@@ -51,7 +51,7 @@ export function tickSpace(state: RaftActorState, effects: RaftActorEffects): voi
   refreshSpace(state, effects);
 }
 
-/** Tells core, ingress and peers what is new to them. */
+/** Sends any change to the core, ingress and the peers. */
 function refreshSpace(state: RaftActorState, effects: RaftActorEffects): void {
   const { core, space } = state;
   if (core === null) return;
@@ -79,13 +79,13 @@ function judge({ space, config }: RaftActorState, core: RaftState): Pick<SpaceCh
   return { refusing: space.own !== "ample" || quorumReached(configuration, hasRoom) === 0, short };
 }
 
-/** A leader tells every member what it makes of all; any other node tells its leader of itself. */
+/** A leader sends the cluster's status to every member. Any other node sends its own to the leader. */
 function tellPeers({ space, config }: RaftActorState, core: RaftState, effects: RaftActorEffects): void {
   const { role, leaderId, term, configuration } = statusOf(core);
   const id = config.identity.nodeId;
   const leads = role === "leader";
   const short = leads ? space.shown.short : space.shown.short.filter((member) => member.id === id);
-  // Who says nothing is taken to have room: beside a want of it, only its end is told.
+  // Silence means enough space, so only a shortage and its end are reported.
   if (leaderId === null || (short.length === 0 && space.said === null)) return;
   const to = leads ? Object.keys(configuration.members).filter((member) => member !== id) : [leaderId];
   const notice: SpaceNotice = { kind: "spaceNotice", refusing: leads && space.shown.refusing, short };

@@ -1,6 +1,6 @@
 /**
  * @module
- * The moment at which log and store have both opened and this node knows where it is reached: the core begins.
+ * Starts the core once the log and the store have opened and this node's addresses are known.
  */
 
 import { StartError } from "../../../base/errors/balsa-error.ts";
@@ -11,7 +11,10 @@ import { bootFrom, isPristine } from "../boot.ts";
 import type { RaftActorEffects } from "../input.ts";
 import type { RaftActorState } from "../state.ts";
 
-/** Makes the core once both have said what they hold, after a snapshot that is still to be installed. */
+/**
+ * Creates the core once both have reported their contents. If a snapshot must be installed first, requests that
+ * instead.
+ */
 export function bootWhenOpened(state: RaftActorState, effects: RaftActorEffects): void {
   const { config, advertised, logOpened, storeOpened } = state;
   if (advertised === null || logOpened === null || storeOpened === null || state.core !== null) return;
@@ -35,12 +38,12 @@ export function bootWhenOpened(state: RaftActorState, effects: RaftActorEffects)
   });
 }
 
-/** Throws `StartError` for a configuration of this node's log or state under which newer formats are written. */
+/** Throws a `StartError` if a configuration in this node's log or state has a cluster version above this release's. */
 export function checkOwnLevel(configuration: Configuration, levelMax: number): void {
   const level = levelOf(configuration);
   if (level <= levelMax) return;
   throw new StartError(
-    `this node's data has formats of level ${level}, and this release reads them up to level ${levelMax}: ` +
+    `this node's data has cluster version ${level}, and this release reads up to cluster version ${levelMax}: ` +
       "start the node with the later release that it had",
   );
 }

@@ -1,7 +1,7 @@
 /**
  * @module
- * One turn of the raft actor. It takes all inputs of one round of the event loop: peers first, then proposals, a tick last.
- * Then it sends one append, one batch of messages per peer, and one frame per edge.
+ * One step of the raft actor. It processes all inputs of one event-loop iteration: peers first, then proposals, a tick
+ * last. Then it sends one append, one batch of messages per peer, and one frame per channel.
  */
 
 import { unreachable } from "../../../base/errors/assert.ts";
@@ -26,10 +26,11 @@ import { confirmConfiguration, showStatus } from "./show-status.ts";
 import { bootWhenOpened } from "./start-core.ts";
 
 /**
- * Steps through the inputs and gives all that is to be done.
+ * Processes the inputs and returns the effects.
  *
- * At most one tick counts however many are among the inputs: after a pause, what waits in the sockets comes
- * before time does. `nowMs` is read when all inputs have come: a lease is judged by a moment that no read precedes.
+ * At most one tick counts, however many are among the inputs: after a pause, messages in the sockets come before
+ * timeouts. `nowMs` is sampled after all inputs have arrived, so the leader's lease is never checked against a time
+ * before a read arrived.
  */
 export function turn(
   state: RaftActorState,
@@ -55,7 +56,7 @@ export function turn(
   else if (isHeard) confirmFreshness(state, nowMs, isHeard);
   if (state.core !== null) {
     if (isHeard) reportToLeader(state, state.core, effects);
-    // A tick hands everything on: whatever a commit that does not come has left behind waits no longer than that.
+    // A tick flushes everything, so nothing deferred waits longer than a tick for a commit that does not come.
     const options = { patient: !stateAwaited && !ticked, thrifty: !isDeferralOver && !ticked };
     applyEffects(state, collect(state.core, options), effects);
     effects.beginsDeferral = !state.isDeferring && hasDeferred(state.core);
@@ -68,8 +69,8 @@ export function turn(
 }
 
 /**
- * What was accepted is mostly applied a moment later, and its results say so, too. A message of its own would wake ingress
- * once more for each batch. So it goes with the next one, before what that says, or at a tick.
+ * An accepted proposal is usually applied right away, and its results imply the acceptance. A separate message would
+ * wake ingress once more per batch. So acceptances are sent ahead of the next message, or on a tick.
  */
 function tellAccepted(state: RaftActorState, effects: RaftActorEffects): void {
   if (state.accepted.length === 0) return;
@@ -123,7 +124,7 @@ function acceptsService(
   { from, incarnation, message }: Extract<RaftActorInput, { kind: "serviceFromPeer" }>,
 ): boolean {
   if (state.core === null || isBarred(state, from)) return false;
-  // These two are for a node whose configuration is old, and so are the incarnations in it.
+  // These two serve a node whose configuration, including its incarnations, is out of date.
   if (message.kind === "membersRequest" || message.kind === "membersResponse") return true;
   return speaksFor(state.core, from, incarnation);
 }
@@ -133,14 +134,14 @@ function onPeer(state: RaftActorState, input: FromPeer, nowMs: number): void {
   if (core === null) return;
   const { message, entries, incarnation, levelMax } = input;
   const { from } = message;
-  // Of members only, so that it stays small.
+  // Members only, so that the map stays small.
   if (Object.hasOwn(core.configuration.members, from) && speaksFor(core, from, incarnation)) heardAtMs.set(from, nowMs);
   if (message.kind === "appendEntriesRequest" && entries !== undefined) packed.adopt(message.entries, entries);
   step(core, { kind: "receive", message, incarnation, levelMax });
   noteLeader(state, input);
 }
 
-/** Only the newest transfer to a peer says how it fares: one that was replaced ends as well, and later. */
+/** Only the newest transfer to a peer counts: a superseded one also reports its end, possibly later. */
 function onSnapshotSent(
   state: RaftActorState,
   { to, transfer, delivered }: Extract<RaftActorInput, { kind: "snapshotSent" }>,
@@ -150,7 +151,7 @@ function onSnapshotSent(
   step(state.core, { kind: "snapshotSent", to, delivered });
 }
 
-/** A leader that is about to stop hands leadership to the best successor (dissertation §3.10). */
+/** A leader that is about to stop transfers leadership to the best successor (dissertation §3.10). */
 export function handOver(core: RaftState): void {
   const successor = core.role === "leader" ? bestSuccessor(core) : null;
   if (successor !== null) step(core, { kind: "transferLeadership", transferee: successor.id });

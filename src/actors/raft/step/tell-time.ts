@@ -1,6 +1,6 @@
 /**
  * @module
- * The time that the leader's own store is told: it ends leases and cuts the history when their time has come.
+ * Sends the cluster time to the leader's store, which uses it to expire leases and compact the history.
  */
 
 import { clusterTime } from "../../../raft/replication/append-own.ts";
@@ -10,13 +10,13 @@ import type { ClusterTime } from "../../../raft/types.ts";
 import type { RaftActorEffects, Seen } from "../input.ts";
 import type { RaftActorState } from "../state.ts";
 
-/** Without leases, only what is old in the history goes with time, and that is in no hurry. */
+/** Without leases, only history compaction depends on the time, and that is not urgent. */
 const idleTicks = 10;
 
 /**
- * Called when a tick has been counted. An entry is stamped with the tick that it follows, and may be made just before the
- * next one is counted, however late that is. A lease that was renewed then has had its time only when that much has passed
- * since. So what the store is told goes on from the latest tick, not from the newest.
+ * Called after each tick. An entry is stamped with the preceding tick, but may be created just before the next one,
+ * however late that is. A lease that was renewed then must still get its full TTL. So the time sent to the store is
+ * extrapolated from the most delayed tick, not from the newest.
  */
 export function tellTime(
   state: RaftActorState,

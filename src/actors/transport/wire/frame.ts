@@ -1,8 +1,8 @@
 /**
  * @module
- * Frames: a length of four bytes, big-endian, and that many bytes of CBOR, a list of messages.
+ * Frames: a four-byte big-endian length, then that many bytes of CBOR that hold a list of messages.
  *
- * A list without messages asks for a sign of life, and is answered by another.
+ * An empty list is a ping, and the response to it is another empty list.
  */
 
 import { encodePooled } from "../../../base/cbor/codec.ts";
@@ -10,13 +10,13 @@ import { PeerProtocolError } from "./protocol-error.ts";
 
 export const lengthBytes = 4;
 
-/** Reserved at once for a frame that has begun to arrive; the rest is reserved as its bytes come. */
+/** The initial buffer size for a partly received frame. The buffer grows as more bytes arrive. */
 const firstReserveBytes = 256 * 1024;
 
-/** Messages of one frame: so that those of a busy turn stay far below the items that a peer decodes. */
+/** Keeps the frames of a busy step far below the number of items that a peer will decode. */
 const messagesPerFrameMax = 1024;
 
-/** One frame with these messages in their wire form. Nothing bounds it here: see `encodeFrames`. */
+/** Encodes wire-form messages as one frame, with no size limit: see `encodeFrames`. */
 export function encodeFrame(wires: readonly unknown[]): Uint8Array<ArrayBuffer> {
   const frame = encodePooled(wires, lengthBytes);
   frame.writeUInt32BE(frame.length - lengthBytes);
@@ -24,9 +24,9 @@ export function encodeFrame(wires: readonly unknown[]): Uint8Array<ArrayBuffer> 
 }
 
 /**
- * Frames that hold these messages in order, each within `frameBytesMax` and of at most 1 024 messages: by halving.
+ * Encodes the messages in order, and halves the list until each frame has at most `frameBytesMax` and 1 024 messages.
  *
- * Throws `PeerProtocolError` (`frameTooLarge`) when one message alone is above it.
+ * Throws `PeerProtocolError` (`frameTooLarge`) if a single message is too large.
  */
 export function encodeFrames(wires: readonly unknown[], frameBytesMax: number): readonly Uint8Array[] {
   if (wires.length === 0) return [];
@@ -40,10 +40,10 @@ export function encodeFrames(wires: readonly unknown[], frameBytesMax: number): 
 }
 
 /**
- * Puts frames together from the chunks of one connection, however they are cut.
+ * Reassembles frames from the chunks of one connection, wherever they are split.
  *
- * Holds at most one frame that is not whole: reserved is twice of what has come, and never more than its length.
- * A frame that comes whole within a chunk is a view of it, without a copy.
+ * Buffers at most one incomplete frame. The buffer grows to twice the bytes received, and never beyond the frame's
+ * length. A frame that lies within one chunk is returned as a view, without a copy.
  */
 export class FrameReader {
   readonly #frameBytesMax: number;
@@ -58,23 +58,24 @@ export class FrameReader {
     this.#frameBytesMax = frameBytesMax;
   }
 
-  /** Has it ended where a frame ended? Otherwise a close now is one in mid-frame. */
+  /** Whether the input so far ends at a frame boundary. */
   get isBetweenFrames(): boolean {
     return this.#headerFilled === 0;
   }
 
-  /** Reserved now for a frame that is not whole. */
+  /** The size of the buffer for an incomplete frame. */
   get reservedBytes(): number {
     return this.#body?.length ?? 0;
   }
 
   /**
-   * Takes the next chunk, which must not change afterwards; gives the contents of the frames that it completes.
+   * Consumes the next chunk, which must not change afterwards. Returns the bodies of the frames that it completes.
    *
-   * Throws `PeerProtocolError` (`frameTooLarge`, `frameEmpty`) before anything is reserved; the reader is of no use then.
+   * Throws `PeerProtocolError` (`frameTooLarge`, `frameEmpty`) before it allocates anything. The reader is then
+   * unusable.
    */
   push(source: Uint8Array): readonly Uint8Array[] {
-    // A Buffer's subarray would be a Buffer: what is decoded from a frame are plain views.
+    // A Buffer's subarrays would be Buffers, and decoded byte strings must be plain Uint8Arrays.
     const chunk = new Uint8Array(source.buffer, source.byteOffset, source.length);
     const frames: Uint8Array[] = [];
     let at = 0;
@@ -108,7 +109,7 @@ export class FrameReader {
     return taken;
   }
 
-  /** Gives the body once it is whole. */
+  /** Returns the body once it is complete. */
   #takeBody(part: Uint8Array): Uint8Array | null {
     const filled = this.#filled + part.length;
     let body = this.#body;

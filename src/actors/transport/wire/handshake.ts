@@ -1,6 +1,7 @@
 /**
  * @module
- * The first frame in each direction of a connection: who calls whom, and whether they belong together.
+ * The handshake: the first frame in each direction of a connection. It identifies both nodes, and checks that they are
+ * compatible.
  */
 
 import { decodeUntrusted } from "../../../base/cbor/codec.ts";
@@ -9,17 +10,18 @@ import type { NodeId } from "../../../raft/types.ts";
 import { addressOf, incarnationOf, listOf, nodeIdOf, tupleOf, wholeOf, wordOf } from "../../../storage/format/field.ts";
 import { encodeFrame } from "./frame.ts";
 
-/** First item of every hello and answer, in all versions; the version comes second. */
+/** The first item of every handshake and response, in all versions. The version comes second. */
 const magic = "balsa-peer";
 
 /**
- * Of the hello. Version 3 says which level of entries, messages and snapshots the node reads; a node of version 2 reads
- * the first. Both are spoken: a hello is answered in its own version, and one that is refused for it is said again in 2.
+ * The handshake's version. Version 3 adds the highest cluster version that the node reads; a node of version 2 reads
+ * only cluster version 1. Both are supported: a response uses its handshake's version, and a handshake that is rejected
+ * for its version is sent again as version 2.
  */
 export type HelloVersion = 2 | 3;
 export const protocolVersion: HelloVersion = 3;
 export const oldestVersion: HelloVersion = 2;
-/** What nodes read that do not say it. */
+/** The cluster version of a node whose handshake has none. */
 export const unsaidLevel = 1;
 
 /** A connection carries messages, or one snapshot. */
@@ -29,41 +31,44 @@ export interface Hello {
   readonly clusterId: string;
   readonly from: NodeId;
   readonly to: NodeId;
-  /** Of the dialer's data directory. */
+  /** The incarnation of the dialer's data directory. */
   readonly incarnation: string;
   readonly purpose: Purpose;
   /** `host:port` at which the dialer itself can be dialled. */
   readonly raftAddr: string;
-  /** How long the dialer elects nobody once it has heard a leader, for that one's lease; 0 without lease reads. */
+  /** With lease reads: how long the dialer withholds its vote after contact with a leader. Otherwise 0. */
   readonly voteHoldMs: number;
-  /** The highest level that the dialer reads. */
+  /** The highest cluster version that the dialer reads. */
   readonly levelMax: number;
-  /** That of its cluster: it writes formats up to this one. */
+  /** The version of the dialer's cluster. It writes formats up to this version. */
   readonly level: number;
 }
 
-/** As it came. */
+/** A handshake as received. */
 export interface VersionedHello extends Hello {
   readonly version: HelloVersion;
 }
 
 export type HelloRefusal =
-  /** Not a hello at all, or one of another protocol version. */
+  /** Not a handshake, or one of another protocol version. */
   | "wrongProtocol"
   | "wrongCluster"
-  /** The node called is another one. */
+  /** The dialer wants another node. */
   | "wrongNode"
-  /** It calls itself by this node's own id. */
+  /** The dialer uses this node's own id. */
   | "ownId"
-  /** The membership knows another data directory under this id. */
+  /** The configuration lists another data directory under this id. */
   | "wrongIncarnation"
-  /** It keeps its vote for another time than this node: no lease could rest on both. */
+  /** The dialer's vote hold differs from this node's, so no leader lease could rely on both. */
   | "otherLease"
-  /** It is not a member, or not any more. */
+  /** The dialer is not a member, or no longer one. */
   | "notMember"
-  /** Its certificate is not that of the node that it speaks for. Said over TLS alone: older releases do not know it. */
+  /**
+   * The certificate does not belong to the claimed node. Sent only over TLS, because older releases do not know this
+   * code.
+   */
   | "wrongCertificate"
-  /** As many connections as this node takes. */
+  /** This node has reached its connection limit. */
   | "tooManyConnections";
 
 const refusals = [
@@ -80,31 +85,31 @@ const refusals = [
 
 export interface Refusal {
   readonly code: HelloRefusal;
-  /** A sentence for both logs. */
+  /** A sentence for the logs of both nodes. */
   readonly detail: string;
 }
 
 export type HelloAnswer =
   | { readonly accepted: true; readonly nodeId: NodeId; readonly incarnation: string; readonly levelMax: number }
-  /** Of a node that speaks this version at the most. */
+  /** `version` is the protocol version in which the rejection was sent. */
   | ({ readonly accepted: false; readonly version: unknown } & Refusal);
 
-/** What decides about a hello. */
+/** What a node must know about itself and its cluster to validate a handshake. */
 export interface Doorkeeper {
   readonly nodeId: NodeId;
   readonly clusterId: string;
   readonly voteHoldMs: number;
   readonly levelMax: number;
-  /** What a node has to read to be a member now. */
+  /** The cluster version that a member must be able to read now. */
   clusterLevel(): number;
-  /** Of that node's data directory; empty or undefined: any. */
+  /** The incarnation of that node's data directory. Empty or undefined allows any. */
   expectedIncarnation(nodeId: NodeId): string | undefined;
   /**
-   * May that node have another data directory than this one knows of? Its hello is then welcome with any: a node that
-   * was away must hear a leader of whose coming it has not heard yet.
+   * Whether that node may have been replaced without this node's knowledge. If so, any incarnation is accepted: a node
+   * that was offline must accept a leader that joined meanwhile.
    */
   mayBeReplaced(nodeId: NodeId): boolean;
-  /** Where another process speaks for the same data directory; undefined when none does. */
+  /** The address of another live process with the same data directory; undefined if there is none. */
   runsElsewhere(hello: Hello): string | undefined;
 }
 
@@ -118,7 +123,7 @@ export function encodeHello(hello: Hello, version: HelloVersion = protocolVersio
   return encodeFrame([magic, version, clusterId, from, to, incarnation, purpose, raftAddr, voteHoldMs, ...levels]);
 }
 
-/** In the version of the hello, so that its sender understands it. */
+/** Pass the handshake's version, so that its sender can read the response. */
 export function encodeHelloAnswer(
   answer: Extract<HelloAnswer, { accepted: true }> | ({ readonly accepted: false } & Refusal),
   version: HelloVersion = protocolVersion,
@@ -130,7 +135,7 @@ export function encodeHelloAnswer(
 
 const helloCodecLimits = { depthMax: 2, itemsMax: 32, textBytesMax: 1024 };
 
-/** Reads a hello, or says why it is none of ours; only then its other fields are looked at. */
+/** Parses a handshake, or returns why it is invalid. Magic and version are checked before any other field. */
 export function parseHello(frame: Uint8Array): VersionedHello | Refusal {
   return orWrongProtocol(() => {
     const fields = listOf(decodeUntrusted(frame, helloCodecLimits), "hello");
@@ -157,12 +162,12 @@ export function parseHello(frame: Uint8Array): VersionedHello | Refusal {
   });
 }
 
-/** Reads the answer to a hello. An answer that is none reads as a refusal. */
+/** Parses the response to a handshake. An invalid response counts as a rejection. */
 export function parseHelloAnswer(frame: Uint8Array): HelloAnswer {
   const answer = orWrongProtocol((): HelloAnswer | Refusal => {
     const fields = listOf(decodeUntrusted(frame, helloCodecLimits), "answer");
     const version = versionOf(fields);
-    // A refusal has the same form in every version.
+    // A rejection has the same form in every version.
     if (version === undefined && (fields[0] !== magic || fields[2] !== false)) return otherProtocol(fields);
     if (fields[2] === true) {
       const [, , , nodeId, incarnation, levelMax = unsaidLevel] = tupleOf(fields, version === 2 ? 5 : 6, "answer");
@@ -184,7 +189,7 @@ export function parseHelloAnswer(frame: Uint8Array): HelloAnswer {
   return "accepted" in answer ? answer : { accepted: false, version: undefined, ...answer };
 }
 
-/** Why a hello is refused; undefined when it is welcome. */
+/** Why the handshake is rejected; undefined if it is accepted. */
 export function refusalOf(hello: Hello, keeper: Doorkeeper): Refusal | undefined {
   const { from, to, clusterId, incarnation } = hello;
   if (clusterId !== keeper.clusterId) {
@@ -214,11 +219,11 @@ export function refusalOf(hello: Hello, keeper: Doorkeeper): Refusal | undefined
   );
 }
 
-/** Can the node read what the others write? */
+/** Rejects a node that cannot read the formats that the cluster writes. */
 export function levelRefusal(nodeId: NodeId, levelMax: number, level: number): Refusal | undefined {
   if (levelMax >= level) return undefined;
   const detail =
-    `${nodeId} reads formats up to level ${levelMax}, and the cluster writes those of level ${level}: ` +
+    `${nodeId} reads formats up to cluster version ${levelMax}, and the cluster writes those of version ${level}: ` +
     `start ${nodeId} with a release that reads them`;
   return { code: "wrongProtocol", detail };
 }
@@ -233,7 +238,7 @@ function copyRefusal(hello: Hello, keeper: Doorkeeper): Refusal | undefined {
   return { code: "wrongIncarnation", detail };
 }
 
-/** A leader's lease is as long as the shortest word that it rests on, so all give the same. */
+/** A leader's lease is only as long as the shortest vote hold that it relies on, so all nodes must use the same one. */
 function leaseRefusal({ from, voteHoldMs }: Hello, keeper: Doorkeeper): Refusal | undefined {
   if (voteHoldMs === keeper.voteHoldMs) return undefined;
   const detail =
@@ -246,7 +251,10 @@ function leaseOf(nodeId: NodeId, voteHoldMs: number): string {
   return voteHoldMs === 0 ? `${nodeId} has no lease reads` : `${nodeId} has lease reads of ${voteHoldMs} ms`;
 }
 
-/** Is the data directory of `nodeId` the expected one? Asked of both ends of a connection, and again while it stands. */
+/**
+ * Rejects a node whose data directory is not the expected one. Both ends check this at the handshake, and again while
+ * connected.
+ */
 export function incarnationRefusal(
   nodeId: NodeId,
   incarnation: string,
@@ -260,14 +268,14 @@ export function incarnationRefusal(
   return { code: "wrongIncarnation", detail };
 }
 
-/** Undefined: none that this node speaks. */
+/** Undefined if this node does not support the version. */
 function versionOf([word, version]: readonly unknown[]): HelloVersion | undefined {
   return word === magic && (version === 2 || version === 3) ? version : undefined;
 }
 
 function otherProtocol(fields: readonly unknown[]): Refusal {
   if (fields[0] !== magic) return { code: "wrongProtocol", detail: "it does not speak Balsa's peer protocol" };
-  const version = Number.isSafeInteger(fields[1]) ? String(fields[1]) : "none that is known";
+  const version = Number.isSafeInteger(fields[1]) ? String(fields[1]) : "unknown";
   return {
     code: "wrongProtocol",
     detail: `its version of the peer protocol is ${version}, here it is ${protocolVersion}`,
@@ -278,14 +286,14 @@ function orWrongProtocol<T>(parse: () => T): T | Refusal {
   try {
     return parse();
   } catch (error) {
-    if (error instanceof CodecError) return { code: "wrongProtocol", detail: `it begins wrongly: ${error.message}` };
+    if (error instanceof CodecError) return { code: "wrongProtocol", detail: `its first frame is invalid: ${error.message}` };
     throw error;
   }
 }
 
 function textOf(value: unknown, pattern: RegExp, name: string): string {
   if (typeof value === "string" && pattern.test(value)) return value;
-  throw new CodecError(`${name} is not what it should be`, 0);
+  throw new CodecError(`${name} is invalid`, 0);
 }
 
 function printable(detail: string): string {

@@ -1,39 +1,42 @@
 /**
  * @module
- * Every bound of the peers' connections, in one place.
+ * All limits and timeouts of peer connections.
  */
 
 import { type CodecLimits, defaultCodecLimits } from "../../../base/cbor/well-formed.ts";
 import { defaultEntryLimits, type EntryLimits } from "../../../storage/format/entries.ts";
 
 export interface LinkLimits {
-  /** Of one frame, its length field not counted. Above the bytes of one append or one batch of commands. */
+  /** The size of a frame, without its length field. Must exceed one append or one batch of commands. */
   readonly frameBytesMax: number;
-  /** Of the first frame in each direction. */
+  /** The size of the first frame in each direction. */
   readonly helloBytesMax: number;
-  /** Waiting to be written to one peer; more is dropped, and Raft sends it again. At least one frame. */
+  /**
+   * The send queue for one peer; must hold at least one frame. Frames beyond it are dropped, and Raft resends their
+   * contents.
+   */
   readonly queueBytesMax: number;
-  /** Accepted connections altogether, from peers and strangers. */
+  /** Accepted connections that have completed the handshake. */
   readonly connectionsMax: number;
-  /** Among them those that have not said hello; the oldest makes room for the newest. */
+  /** Further connections that have not sent a handshake yet. A new one evicts the oldest. */
   readonly strangersMax: number;
   readonly helloTimeoutMs: number;
-  /** For the name's resolution and the connection together. */
+  /** The timeout for name resolution and connecting together. */
   readonly connectTimeoutMs: number;
-  /** The first pause before a peer is dialled again; doubled each time, with jitter, up to the next. */
+  /** The first delay before a peer is dialled again. It doubles each time, with jitter, up to `backoffMaxMs`. */
   readonly backoffMinMs: number;
   readonly backoffMaxMs: number;
-  /** An established link is asked for a sign of life this often. */
+  /** How often an established link is pinged. */
   readonly pingIntervalMs: number;
-  /** Without an answer, and without progress of what waits to be written, the link is given up. */
+  /** A link is closed after this long with no ping response and no progress of its send queue. */
   readonly linkDeadMs: number;
-  /** An accepted connection that has said nothing for so long, pings included, is closed. */
+  /** An accepted connection is closed after this long without any data, including pings. */
   readonly incomingIdleMs: number;
-  /** A snapshot on its way that makes no progress for so long is given up. */
+  /** A snapshot transfer is aborted after this long without progress. */
   readonly snapshotStallMs: number;
-  /** The same for its last chunk, after which the receiver verifies the whole. */
+  /** The timeout for a snapshot's last chunk, after which the receiver verifies the whole file. */
   readonly snapshotFinishMs: number;
-  /** One line a reason and peer in so long. */
+  /** At most one log line per reason and peer in this interval. */
   readonly logIntervalMs: number;
   readonly codec: CodecLimits;
   readonly entries: EntryLimits;

@@ -1,7 +1,7 @@
 /**
  * @module
- * The border: what a peer said becomes a message, or is refused. Every field of every kind is checked here, and
- * nowhere behind.
+ * The trust boundary for peer messages: parses each one, or rejects it. Every field of every kind is validated here,
+ * and nowhere later.
  */
 
 import { CodecError } from "../../../base/cbor/codec-error.ts";
@@ -25,17 +25,17 @@ import { PeerProtocolError } from "./protocol-error.ts";
 import { type ServiceMessage, serviceFromWire, serviceToWire } from "./service-message.ts";
 import { witnessNoticeFrom, witnessRequestFrom, witnessResponseFrom } from "./witness-message.ts";
 
-/** What a frame holds: messages of two cores, and of the actors around them. */
+/** An item of a frame: a message between two Raft cores, or between the actors around them. */
 export type PeerMessage =
   | {
       readonly kind: "core";
       readonly message: Message;
-      /** Of an AppendEntries: its entries as they came, to go to the log unchanged. Empty when it has none. */
+      /** For an AppendEntries: its packed entries as received, which go to the log unchanged. Empty if it has none. */
       readonly entries: Uint8Array | undefined;
     }
   | { readonly kind: "service"; readonly message: ServiceMessage };
 
-/** The inverse of `parsePeerMessage`; entries that are given packed are not packed again. */
+/** The inverse of `parsePeerMessage`. Entries that are already packed are not packed again. */
 export function peerMessageToWire(peerMessage: PeerMessage): unknown {
   return peerMessage.kind === "service"
     ? serviceToWire(peerMessage.message)
@@ -65,7 +65,7 @@ export function parsePeerMessage(
     checkDirection(message, link);
     return { kind: "core", message, entries: undefined };
   }
-  // Whose it is shows before its entries are parsed: they may be many.
+  // Check sender and recipient before parsing the entries, which may be many.
   if (wire[1] !== link.from || wire[2] !== link.to) checkDirection(envelopeOf(wire), link);
   return { kind: "core", message: messageFromWire(wire, limits), entries: bytesOf(wire[7], "entries") };
 }
@@ -78,7 +78,10 @@ function checkDirection(message: Envelope, link: { readonly from: NodeId; readon
   );
 }
 
-/** Parses a core message of whomever to whomever. Commands are views of what was decoded. Throws `CodecError`. */
+/**
+ * Parses a core message without checking its sender or recipient. Commands are views of the decoded bytes. Throws
+ * `CodecError`.
+ */
 export function messageFromWire(value: unknown, limits: Pick<LinkLimits, "entries">): Message {
   const wire = listOf(value, "message");
   const parse = parsersByCode.get(wire[0]);
@@ -159,7 +162,7 @@ const parsers: { readonly [Kind in Message["kind"]]: Parser<Extract<Message, { r
       proposal,
     };
   },
-  forwardedProposalRefused(wire) {
+  forwardedProposalRejected(wire) {
     const [, , , , proposalId, reason] = tupleOf(wire, 6, "forwardedProposalRefused");
     return {
       kind: "forwardedProposalRefused",
@@ -187,13 +190,13 @@ const parsers: { readonly [Kind in Message["kind"]]: Parser<Extract<Message, { r
     const [, , , , appliedIndex] = tupleOf(wire, 5, "removalNotice");
     return { kind: "removalNotice", ...envelopeOf(wire), appliedIndex: wholeOf(appliedIndex, "appliedIndex") };
   },
-  witnessRequest(wire) {
+  rollbackCheckRequest(wire) {
     return { ...envelopeOf(wire), ...witnessRequestFrom(wire) };
   },
-  witnessResponse(wire) {
+  rollbackCheckResponse(wire) {
     return { ...envelopeOf(wire), ...witnessResponseFrom(wire) };
   },
-  witnessNotice(wire) {
+  peerRecordsNotice(wire) {
     return { ...envelopeOf(wire), ...witnessNoticeFrom(wire) };
   },
 };
@@ -209,7 +212,7 @@ function appendEntriesFrom(value: readonly unknown[], limits: Pick<LinkLimits, "
   const prevLogTerm = wholeOf(wire[5], "prevLogTerm");
   const leaderCommit = wholeOf(wire[6], "leaderCommit");
   const entries = entriesFromPeer(bytesOf(wire[7], "entries"), prevLogIndex + 1, limits.entries);
-  // A leader's log holds no term below the one before, and none above its own (§5.3).
+  // Terms in a leader's log never decrease, and never exceed the leader's own (§5.3).
   const first = entries[0];
   const last = entries.at(-1);
   if (first !== undefined && first.term < prevLogTerm) throw new CodecError("entries of a term below prevLogTerm", 0);

@@ -9,7 +9,7 @@ import { snapshotToWire } from "../../../storage/format/configuration.ts";
 import { encodeEntries } from "../../../storage/format/entries.ts";
 import { witnessToWire } from "./witness-message.ts";
 
-/** First items of the wire form. A number is never given a second meaning. */
+/** The first item of each wire form. Never reuse a number. */
 export const messageKinds = {
   appendEntriesRequest: 0,
   appendEntriesMatched: 1,
@@ -24,17 +24,17 @@ export const messageKinds = {
   transferRequest: 10,
   installSnapshotRequest: 11,
   forwardedProposal: 12,
-  forwardedProposalRefused: 13,
+  forwardedProposalRejected: 13,
   readIndexRequest: 14,
   readIndexResponse: 15,
   removalNotice: 16,
   leaseReadRequest: 17,
-  witnessRequest: 18,
-  witnessResponse: 19,
-  witnessNotice: 20,
+  rollbackCheckRequest: 18,
+  rollbackCheckResponse: 19,
+  peerRecordsNotice: 20,
 } as const;
 
-/** What a forwarded proposal holds. */
+/** The wire codes for the contents of a forwarded proposal. */
 export const proposalKinds = { commands: 0, configuration: 1 } as const;
 
 const refusalWords: Readonly<Record<ProposalRefusal, true>> = {
@@ -46,12 +46,12 @@ const refusalWords: Readonly<Record<ProposalRefusal, true>> = {
   invalidConfiguration: true,
 };
 
-/** The words that a refused proposal may come back with. */
+/** The reasons for which a forwarded proposal may be rejected. They are sent to peers as these strings. */
 export const proposalRefusals: readonly ProposalRefusal[] = Object.keys(refusalWords) as ProposalRefusal[];
 
 /**
- * The wire form of a message. `entries` are those of an AppendEntries, packed by `encodeEntries`: one packing
- * serves the log and every peer. Without them they are packed here.
+ * The wire form of a message. `entries` are an AppendEntries' entries, packed by `encodeEntries` once for the log and
+ * all peers. If omitted, they are packed here.
  */
 export function messageToWire(message: Message, entries: Uint8Array | undefined): unknown {
   const { from, to, term } = message;
@@ -114,8 +114,8 @@ function committedToWire({ committed }: CampaignMessage): readonly [index: numbe
 }
 
 /**
- * Commands travel as one slab and where each ends in it, which decodes in half the time that a byte string a
- * command takes. A change is rare, and travels as the log keeps it.
+ * Commands are sent as one byte string and a list of end offsets, which decodes twice as fast as one byte string per
+ * command. A configuration change is rare, and is sent in its log format.
  */
 function proposalToWire(proposal: ForwardedProposal["proposal"]): readonly unknown[] {
   if (proposal.kind === "configuration") return [proposalKinds.configuration, proposal.change];

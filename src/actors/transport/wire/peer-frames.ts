@@ -1,18 +1,21 @@
 /**
  * @module
- * Which messages for a peer share a frame.
+ * Groups the messages for a peer into frames.
  *
- * A peer hears nothing of a frame before all of it has come, and takes in all that it holds at once. So messages with many
- * bytes go alone: what comes behind them, heartbeats too, waits for one of them and not for all.
+ * A peer processes a frame only once it is complete, and then all at once. So a large message ends its frame: later
+ * messages, including heartbeats, wait for one large message at a time instead of all of them.
  */
 
 import { encodeFrames } from "./frame.ts";
 import { type PeerMessage, peerMessageToWire } from "./message-parser.ts";
 
-/** From so many bytes on, a message ends its frame. */
+/** A message of at least this size ends its frame. */
 const largeBytes = 256 * 1024;
 
-/** As few frames as that allows, each within `frameBytesMax`. Throws `PeerProtocolError` when one message alone is above it. */
+/**
+ * Encodes as few frames as that rule allows, each within `frameBytesMax`. Throws `PeerProtocolError` if a single
+ * message is too large.
+ */
 export function framesOf(messages: readonly PeerMessage[], frameBytesMax: number): readonly Uint8Array[] {
   const frames: Uint8Array[] = [];
   let from = 0;
@@ -24,7 +27,7 @@ export function framesOf(messages: readonly PeerMessage[], frameBytesMax: number
   return frames;
 }
 
-/** Of entries and commands; all else is small. */
+/** The size of a message's entries or commands. Everything else is small. */
 function payloadBytes(peerMessage: PeerMessage): number {
   if (peerMessage.kind === "service") return 0;
   const { message, entries } = peerMessage;

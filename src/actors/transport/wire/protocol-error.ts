@@ -1,6 +1,6 @@
 /**
  * @module
- * What ends a connection between peers: somebody said what the protocol does not allow.
+ * Protocol violations by a peer, which close its connection.
  */
 
 import { CodecError } from "../../../base/cbor/codec-error.ts";
@@ -10,16 +10,16 @@ export type ProtocolErrorCode =
   | "frameTooLarge"
   /** A length field of 0: even a frame without messages takes a byte. */
   | "frameEmpty"
-  /** Not the CBOR that a frame is. */
+  /** The frame is not valid CBOR of the expected shape. */
   | "frameMalformed"
-  /** CBOR, but no message that this version knows. */
+  /** Valid CBOR, but not a message that this version knows. */
   | "messageMalformed"
   /** A message in another node's name, or for another node. */
   | "messageMisdirected"
-  /** A frame that has no place here: before the hello was answered, or on a connection that only receives. */
+  /** A frame at the wrong time: before the handshake response, or on a connection that only receives. */
   | "frameUnexpected";
 
-/** Data, not a bug: the connection is closed with one line and the node goes on. */
+/** Caused by bad input, not by a bug: the node logs one line, closes the connection, and continues. */
 export class PeerProtocolError extends Error {
   readonly code: ProtocolErrorCode;
 
@@ -30,7 +30,7 @@ export class PeerProtocolError extends Error {
   }
 }
 
-/** Runs `parse` and gives its value, or the protocol error it met. Anything else it throws is a bug and is thrown on. */
+/** Returns the result of `parse`, or the protocol error that it threw. Any other error is a bug, and is rethrown. */
 export function orProtocolError<T>(code: ProtocolErrorCode, parse: () => T): T | PeerProtocolError {
   try {
     return parse();

@@ -1,7 +1,7 @@
 /**
  * @module
- * What nodes say to each other beside Raft: what a leader knows of its followers, and how their states stand.
- * Nothing of Raft's safety rests on these.
+ * Peer messages outside Raft: followers' progress, state hashes, disk space and membership. Raft's safety does not
+ * depend on them.
  */
 
 import { CodecError } from "../../../base/cbor/codec-error.ts";
@@ -10,10 +10,10 @@ import { idsOf, membersMax } from "../../../storage/format/configuration.ts";
 import { booleanOf, integerOf, listOf, nodeIdOf, tupleOf, wholeOf } from "../../../storage/format/field.ts";
 import { noticeOfRows, rowsOfNotice, type SpaceNotice, unaskedId } from "./space-notice.ts";
 
-/** Asks the leader how far its followers are. */
+/** Requests the followers' progress from the leader. */
 export interface InspectRequest {
   readonly kind: "inspectRequest";
-  /** Not 0 (`space-notice.ts`). */
+  /** Never 0, which marks a `SpaceNotice`. */
   readonly inspectId: number;
 }
 
@@ -29,7 +29,7 @@ export interface InspectResponse {
   readonly progress: readonly PeerProgress[];
 }
 
-/** How the sender's state stood after an entry: its leader compares. */
+/** The sender's state hash after an entry. The leader compares it with its own. */
 export interface StateMarkNotice {
   readonly kind: "stateMark";
   readonly index: LogIndex;
@@ -45,10 +45,13 @@ export interface ApplyReport {
   readonly stalled: boolean;
 }
 
-/** The cluster level from which an `ApplyReport` may be sent. */
+/** The cluster version from which an `ApplyReport` may be sent. */
 export const applyReportLevel = 5;
 
-/** Asks any member who the members are. Sent only by a node that knows a revoked id, so from level 5 on. */
+/**
+ * Requests the member list from any member. Only a node that knows a revoked id sends it, so it needs cluster version
+ * 5.
+ */
 export interface MembersRequest {
   readonly kind: "membersRequest";
 }
@@ -69,7 +72,7 @@ export type ServiceMessage =
   | MembersRequest
   | MembersResponse;
 
-/** First items of their wire form; those of the core's messages are below. */
+/** The first item of each wire form. The core's messages use lower numbers. */
 export const serviceKinds = {
   inspectRequest: 32,
   inspectResponse: 33,
@@ -103,7 +106,7 @@ function inspectResponseToWire(inspectId: number, progress: readonly PeerProgres
   return [serviceKinds.inspectResponse, inspectId, rows];
 }
 
-/** Gives `undefined` for a first item that names no service message; throws `CodecError` for a malformed one. */
+/** Returns `undefined` if the first item names no service message. Throws `CodecError` for a malformed one. */
 export function serviceFromWire(wire: readonly unknown[]): ServiceMessage | undefined {
   const code = wire[0] as (typeof serviceKinds)[keyof typeof serviceKinds];
   switch (code) {

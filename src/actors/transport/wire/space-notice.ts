@@ -1,9 +1,9 @@
 /**
  * @module
- * Which members are short of disk space: a member tells its leader of itself, and the leader all others.
+ * Reports which members are short of disk space. Each member notifies its leader, and the leader notifies all others.
  *
- * On the wire it is an answer to an inspection that nobody asked for. So nodes of version 0.1 pass over it, and it
- * needs no level of its own: ids of inspections begin at 1.
+ * On the wire it is an unsolicited inspect response with id 0; real ids start at 1. So nodes of version 0.1 ignore it,
+ * and it needs no new cluster version.
  */
 
 import { CodecError } from "../../../base/cbor/codec-error.ts";
@@ -11,12 +11,12 @@ import type { NodeId, ShortOfSpace } from "../../../raft/types.ts";
 
 export interface SpaceNotice {
   readonly kind: "spaceNotice";
-  /** Of a leader: new data is refused in its cluster. */
+  /** Set by a leader whose cluster rejects new data. */
   readonly refusing: boolean;
   readonly short: readonly ShortOfSpace[];
 }
 
-/** What an inspection's answer says of each member. */
+/** One member's row in an inspect response. */
 export interface InspectedRow {
   readonly id: NodeId;
   readonly matchIndex: number;
@@ -35,7 +35,7 @@ export function noticeOfRows(rows: readonly InspectedRow[]): SpaceNotice {
   const short = rows.map(({ id, matchIndex }): ShortOfSpace => {
     if (matchIndex === roomNumbers.scarce) return { id, room: "scarce" };
     if (matchIndex === roomNumbers.none) return { id, room: "none" };
-    throw new CodecError("an unknown kind of room", 0);
+    throw new CodecError("an unknown free-space code", 0);
   });
   return { kind: "spaceNotice", refusing: rows.some(({ healthy }) => !healthy), short };
 }

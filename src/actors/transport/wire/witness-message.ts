@@ -1,7 +1,7 @@
 /**
  * @module
- * The wire form of what nodes ask and tell each other of their disks (`src/raft/rollback/inquiry.ts`): what follows on
- * `[kind, from, to, term]`. Nodes speak of it from level 2 on. From level 5 on, responses and notices end with a history.
+ * The wire form of the rollback check's messages: the fields after `[kind, from, to, term]`. They are sent from cluster
+ * version 2 on. From version 5 on, responses and notices end with a term history.
  */
 
 import { CodecError } from "../../../base/cbor/codec-error.ts";
@@ -10,7 +10,7 @@ import type { History, Start } from "../../../raft/rollback/record.ts";
 import { membersMax } from "../../../storage/format/configuration.ts";
 import { booleanOf, incarnationOf, listOf, nodeIdOf, tupleOf, wholeOf } from "../../../storage/format/field.ts";
 
-/** Above what any node keeps (`src/raft/rollback/history.ts`). */
+/** More terms than any node stores in its history. */
 const historyTermsMax = 256;
 
 type WithoutEnvelope<Message> = Omit<Message, "from" | "to" | "term">;
@@ -44,7 +44,9 @@ export function witnessToWire(message: WitnessMessage): readonly unknown[] {
   }
 }
 
-/** The following three throw `CodecError` for anything that `witnessToWire` does not write. */
+/**
+ * Throws `CodecError` for anything that `rollbackMessageToWire` does not write, as do the response and notice parsers.
+ */
 export function witnessRequestFrom(wire: readonly unknown[]): WithoutEnvelope<WitnessRequest> {
   const [, , , , lastIndex, start, startsBefore, isSetBack] = tupleOf(wire, 8, "witnessRequest");
   return {
@@ -95,7 +97,7 @@ export function witnessNoticeFrom(wire: readonly unknown[]): WithoutEnvelope<Wit
   return { kind: "witnessNotice", reaches, ...(wire.length > 5 ? { history: historyFrom(history) } : {}) };
 }
 
-/** One field, or none. */
+/** The optional last field: a list of one item, or an empty list. */
 function historyToWire(history: History | undefined): readonly unknown[] {
   if (history === undefined) return [];
   const terms = history.terms.map(({ term, token, firstIndex, previousTerm }) => [
@@ -133,7 +135,7 @@ function membersOf(value: unknown, name: string): readonly unknown[] {
   return list;
 }
 
-/** Numbers of starts begin at 1: 0 stands for none. */
+/** Start numbers begin at 1, so 0 encodes null. */
 function startToWire(start: Start | null): readonly [number: number, token: number] {
   return start === null ? [0, 0] : [start.number, start.token];
 }

@@ -1,6 +1,6 @@
 /**
  * @module
- * `balsa cert init|node|client`: certificates as files.
+ * `balsa cert init|node|client`: writes certificates and keys to files.
  */
 
 import { X509Certificate } from "node:crypto";
@@ -16,10 +16,13 @@ import { existing, filesOf, hostsIn, type PairFiles, readAuthority, writePair } 
 
 export type CertCommandName = "init" | "node" | "client";
 
-/** By these a node is reached from its own machine. */
+/** The names under which a node is reached from its own machine. */
 const ownHosts = ["localhost", "127.0.0.1", "::1"];
 
-/** Gives the exit code: 0, or 1 when it failed. Throws a UsageError for wrong usage, a StartError without an authority. */
+/**
+ * Returns the exit code: 0, or 1 on failure. Throws a UsageError for invalid usage, and a StartError if the CA is
+ * missing.
+ */
 export async function runCertCommand(name: CertCommandName, subject: string, flags: Flags): Promise<number> {
   const dir = textFlag(flags, "dir") ?? "";
   if (dir === "") throw new UsageError("--dir is empty");
@@ -33,7 +36,7 @@ export async function runCertCommand(name: CertCommandName, subject: string, fla
         return await client(dir, subject, flags);
     }
   } catch (cause) {
-    // What the makers of certificates refuse was typed here.
+    // A RangeError from issuing a certificate is caused by an argument.
     if (cause instanceof RangeError) throw new UsageError(cause.message);
     if (!isError(cause) || !("syscall" in cause)) throw cause;
     tell(cause.message);
@@ -74,7 +77,7 @@ async function node(dir: string, id: string, flags: Flags): Promise<number> {
 }
 
 async function client(dir: string, name: string, flags: Flags): Promise<number> {
-  // It is a part of a file's name.
+  // The name becomes part of a file name.
   if (!/^[\w.@-]{1,64}$/.test(name))
     throw new UsageError(`${JSON.stringify(name)} is not a client's name: 1 to 64 of A-Z a-z 0-9 . _ @ -`);
   const files = filesOf(dir, `client-${name}`);
@@ -87,7 +90,7 @@ async function client(dir: string, name: string, flags: Flags): Promise<number> 
   return 0;
 }
 
-/** Nothing is overwritten unless somebody says so: at the terminal, or by --yes. */
+/** Overwriting requires confirmation on the terminal, or --yes. */
 async function mayWrite(files: PairFiles, flags: Flags): Promise<boolean> {
   const present = await existing(files);
   if (present === undefined || flags["yes"] === true) return true;

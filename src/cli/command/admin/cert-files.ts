@@ -1,7 +1,6 @@
 /**
  * @module
- * The directory with an authority and the certificates that it signed: `ca.crt`, `node-n1.crt`, `client-ci.crt`, and the
- * keys beside them.
+ * The directory that holds a CA and its certificates: `ca.crt`, `node-n1.crt`, `client-ci.crt`, and their keys.
  */
 
 import { X509Certificate } from "node:crypto";
@@ -17,7 +16,7 @@ export interface PairFiles {
   readonly key: string;
 }
 
-/** No id of a node can make another kind of file of it. */
+/** The prefixes keep a node id or a client name from colliding with another kind of file. */
 export function filesOf(dir: string, kind: "ca" | `node-${string}` | `client-${string}`): PairFiles {
   return { cert: join(dir, `${kind}.crt`), key: join(dir, `${kind}.key`) };
 }
@@ -27,16 +26,16 @@ export async function readAuthority(dir: string): Promise<KeyPair> {
   const [certificate, key] = [await textIn(files.cert), await textIn(files.key)];
   if (certificate !== undefined && key !== undefined) return { certificate, key };
   const missing = certificate === undefined ? files.cert : files.key;
-  throw new StartError(`${missing} does not exist: balsa cert init makes an authority, and --dir names where one is`);
+  throw new StartError(`${missing} does not exist: balsa cert init creates a CA, and --dir names where one is`);
 }
 
-/** The first file of the two that exists. */
+/** Returns the key's path if it exists, else the certificate's path if that exists. */
 export async function existing({ cert, key }: PairFiles): Promise<string | undefined> {
   for (const path of [key, cert]) if ((await textIn(path)) !== undefined) return path;
   return undefined;
 }
 
-/** The names and addresses of a certificate that `balsa cert node` has written; none when there is none. */
+/** Returns the DNS names and IP addresses in a node certificate. Empty if the file is missing. */
 export async function hostsIn(cert: string): Promise<readonly string[]> {
   const text = await textIn(cert);
   if (text === undefined) return [];
@@ -44,7 +43,9 @@ export async function hostsIn(cert: string): Promise<readonly string[]> {
   return names.flatMap((name) => /^(?:DNS|IP Address):(.+)$/.exec(name)?.[1] ?? []);
 }
 
-/** Only the owner can ever read the key. Each file is replaced atomically; a link to it stays. */
+/**
+ * The key is readable only by its owner at all times. Each file is replaced atomically, and links to it are preserved.
+ */
 export async function writePair(files: PairFiles, { certificate, key }: KeyPair): Promise<void> {
   await mkdir(dirname(files.cert), { recursive: true });
   const parts = [

@@ -1,6 +1,6 @@
 /**
  * @module
- * The commands that make certificates: what they take, and an example of each.
+ * Defines `balsa cert`: its subcommands, options and examples.
  */
 
 import { type Command, Option } from "commander";
@@ -9,7 +9,7 @@ import type { CertCommandName } from "./cert-command.ts";
 
 const initHelp = `
 Writes ca.crt, which every node and client needs, and ca.key, which signs. Whoever has ca.key can make certificates that
-your cluster trusts: keep it away from the nodes. An authority is never overwritten.
+your cluster trusts: keep it away from the nodes. A CA is never overwritten.
 
 Example:
   balsa cert init`;
@@ -28,7 +28,7 @@ With it, a client identifies itself to nodes that ask for a certificate.
 Example:
   balsa cert client ci`;
 
-/** `exit` is given the code of the command that runs. */
+/** `exit.code` receives the command's exit code. */
 export function addCertCommands(program: Command, exit: { code: number }): void {
   const cert = program.command("cert").description("make certificates for TLS").exitOverride();
   const add = (usage: string, description: string, help: string, options: readonly Option[]): void => {
@@ -47,14 +47,14 @@ export function addCertCommands(program: Command, exit: { code: number }): void 
   const host = new Option("--host <name>", "a name or an IP address at which the node is reached (may be repeated)");
   host.argParser((text: string, before: readonly string[] | undefined) => [...(before ?? []), text]);
   const yes = yesOption("replace a certificate that exists");
-  add("init", "make an authority, which signs all other certificates", initHelp, []);
+  add("init", "create a certificate authority (CA), which signs all other certificates", initHelp, []);
   add("node <id>", "make a node's certificate", nodeHelp, [host, yes]);
   add("client <name>", "make a client's certificate", clientHelp, [yes]);
 }
 
 function common(): readonly Option[] {
   return [
-    new Option("--dir <directory>", "where the authority and all certificates are").default("./certs"),
-    new Option("--days <n>", "how long it is valid (default 3650 for an authority, else 365)"),
+    new Option("--dir <directory>", "where the CA and all certificates are").default("./certs"),
+    new Option("--days <n>", "how long it is valid (default 3650 for a CA, else 365)"),
   ];
 }

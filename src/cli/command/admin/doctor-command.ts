@@ -1,6 +1,6 @@
 /**
  * @module
- * `balsa doctor`: what is wrong with a data directory, and what to do.
+ * `balsa doctor`: reports the damage in a data directory, with advice.
  */
 
 import { withProgress } from "../../../cluster/launch/progress.ts";
@@ -11,7 +11,7 @@ import { doctorSettings } from "../args/settings.ts";
 import { outputOf } from "../io/open-client.ts";
 import { print, printJson, printTable } from "../io/print.ts";
 
-/** Gives the exit code: 0 when nothing is wrong, else 1. Throws a StartError when there is nothing to examine. */
+/** Returns the exit code: 0 if the directory is intact, else 1. Throws a StartError if it cannot be examined. */
 export async function runDoctor(flags: Flags): Promise<number> {
   const settings = readSettings(doctorSettings, flags);
   const [data = ""] = doctorSettings.map((setting) => settings.requiredText(setting));

@@ -1,6 +1,6 @@
 /**
  * @module
- * `balsa member list|add|remove|promote|update|replace`: who belongs to a running cluster, and in which role.
+ * `balsa member list|add|remove|promote|update|replace`: lists and changes a running cluster's members.
  */
 
 import { parseAddress } from "../../../base/address/address.ts";
@@ -17,7 +17,7 @@ import { printDone, printMember, printMembers } from "../io/print.ts";
 export type MemberCommandName = "list" | "add" | "remove" | "promote" | "update" | "replace";
 
 const waitingFor: Readonly<Record<MemberCommandName, (id: string) => string>> = {
-  list: () => "waiting for an answer",
+  list: () => "waiting for a response",
   add: (id) => `waiting until ${id} is a member and has caught up`,
   remove: (id) => `waiting until ${id} is no member any more`,
   promote: (id) => `waiting until ${id} has caught up and has a vote`,
@@ -25,7 +25,7 @@ const waitingFor: Readonly<Record<MemberCommandName, (id: string) => string>> = 
   replace: (id) => `waiting until the new ${id} is a member and has caught up`,
 };
 
-/** Gives the exit code: 0, or 1 when it failed. Throws a UsageError for wrong usage. */
+/** Returns the exit code: 0, or 1 on failure. Throws a UsageError for invalid usage. */
 export async function runMemberCommand(name: MemberCommandName, id: string, flags: Flags): Promise<number> {
   return await withProgress(
     () => waitingFor[name](id),
@@ -85,7 +85,7 @@ async function replace(client: BalsaClient, id: string, flags: Flags): Promise<n
   const incarnation = textFlag(flags, "incarnation");
   const before = (await client.members.list()).find((member) => member.id === id);
   if (before === undefined) throw new BalsaError("MEMBER_NOT_FOUND", `no member is called ${id}`);
-  const question = `${id} is alive: its data directory would be given up for a new, empty one. Go on?`;
+  const question = `${id} is alive: its data directory would be replaced by a new, empty one. Go on?`;
   if (before.healthy && !(await mayGoOn(question, flags))) return 1;
   if (before.healthy && incarnation === undefined) {
     process.stderr.write(
@@ -97,7 +97,7 @@ async function replace(client: BalsaClient, id: string, flags: Flags): Promise<n
     id,
     httpAddr: httpAddr ?? before.httpAddr,
     raftAddr: raftAddr ?? before.raftAddr,
-    // What it was meant to be: of the old directory's way to a vote nothing is left.
+    // The intended role: a member that was still catching up was meant to be a voter.
     role: before.joining ? "voter" : before.role,
     ...(incarnation === undefined ? {} : { incarnation }),
   };
@@ -111,7 +111,7 @@ async function replace(client: BalsaClient, id: string, flags: Flags): Promise<n
   return 0;
 }
 
-/** Replaced it is, as soon as it is listed: what is missing is its process. */
+/** The replacement succeeded if the member is listed. Only its process is still missing. */
 async function reportWaiting(client: BalsaClient, member: NewMember, why: BalsaError, flags: Flags): Promise<void> {
   const listed: ListedMember | undefined = (await client.members.list()).find(({ id }) => id === member.id);
   if (listed === undefined) throw afterRemoval(why, member);

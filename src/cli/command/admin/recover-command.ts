@@ -1,6 +1,6 @@
 /**
  * @module
- * `balsa recover`: goes on with what one node has, after its cluster has lost a majority for good.
+ * `balsa recover`: starts a new cluster from one node's data, after its cluster has permanently lost its majority.
  */
 
 import { StorageError } from "../../../base/errors/balsa-error.ts";
@@ -13,7 +13,10 @@ import { printFields, showShare } from "../backup/backup-print.ts";
 import { accepted, confirm, terminalOf } from "../io/confirm.ts";
 import { outputOf, tell } from "../io/open-client.ts";
 
-/** Gives the exit code: 0, or 1 when nothing was changed. Throws a StartError when the directory is not to be recovered. */
+/**
+ * Returns the exit code: 0, or 1 if it was declined or the disk failed. Throws a StartError if the directory must not
+ * be recovered.
+ */
 export async function runRecover(flags: Flags): Promise<number> {
   const settings = readSettings(recoverSettings, flags);
   const [data = ""] = recoverSettings.filter(({ name }) => name === "data").map((one) => settings.requiredText(one));
@@ -44,7 +47,7 @@ export async function runRecover(flags: Flags): Promise<number> {
   }
 }
 
-/** Scripts have to say so beforehand: what is lost here cannot be had back. */
+/** Scripts must pass --yes, because the data loss is irreversible. */
 async function isMeant(survivor: Survivor, flags: Flags): Promise<boolean> {
   const { nodeId, others, revision, keys, logLoss } = survivor;
   if (logLoss !== null) tell(`The log is lost, so only what was applied is saved: ${logLoss}`);
@@ -56,6 +59,6 @@ async function isMeant(survivor: Survivor, flags: Flags): Promise<boolean> {
   if (flags["yes"] === true) return true;
   const terminal = terminalOf(flags);
   if (terminal !== undefined) return accepted(await confirm(terminal, "Go on?"));
-  tell("nothing was changed: say --yes if this is meant");
+  tell("nothing was changed: use --yes to confirm");
   return false;
 }

@@ -12,7 +12,7 @@ import { printDone, printRows } from "../io/print.ts";
 
 export type TokenCommandName = "create" | "list" | "revoke";
 
-/** Gives the exit code. Throws a UsageError for wrong usage. */
+/** Returns the exit code. Throws a UsageError for invalid usage. */
 export async function runTokenCommand(name: TokenCommandName, token: string, flags: Flags): Promise<number> {
   const rights = name === "create" ? rightsOf(flags) : {};
   return await withClient(

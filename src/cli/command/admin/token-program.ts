@@ -1,6 +1,6 @@
 /**
  * @module
- * The commands about tokens: what they take, and an example of each.
+ * Defines `balsa token`: its subcommands, options and examples.
  */
 
 import { type Command, Option } from "commander";
@@ -9,7 +9,7 @@ import { clientSettings } from "../args/settings.ts";
 import type { TokenCommandName } from "./token-command.ts";
 
 const createHelp = `
-Prints the token, and nothing else, on stdout. It is said this once: the cluster keeps only a hash of it.
+Prints the token, and nothing else, on stdout. It is shown only once: the cluster keeps only a hash of it.
 
 With --data, a node that runs on this machine is asked by its directory. Whoever can read that needs no token. So the first
 admin's token is made, and a lost one replaced.
@@ -24,7 +24,7 @@ In force on all nodes within a second, open watches included.
 Example:
   balsa token revoke ci`;
 
-/** `exit` is given the code of the command that runs. */
+/** `exit.code` receives the command's exit code. */
 export function addTokenCommands(program: Command, exit: { code: number }): void {
   const token = program.command("token").description("make, list and revoke tokens").exitOverride();
   const add = (usage: string, description: string, help: string, options: readonly Option[] = []): void => {
@@ -45,8 +45,8 @@ export function addTokenCommands(program: Command, exit: { code: number }): void
     new Option("--admin", "it may do everything"),
     new Option("--ttl <time>", "how long it is valid, as 90d; without it, until it is revoked"),
   ]);
-  add("list", "list tokens and their rights", "");
-  add("revoke <name>", "end a token", revokeHelp);
+  add("list", "list tokens and their permissions", "");
+  add("revoke <name>", "revoke a token", revokeHelp);
 }
 
 function localOption(): Option {

@@ -1,7 +1,7 @@
 /**
  * @module
- * What was typed, in the order that commander reads: command names, then options, then values. Refuses names that do not
- * exist, and says which was meant.
+ * Reorders the arguments for commander: command names, then options, then values. Rejects unknown names, with a
+ * suggestion.
  */
 
 import type { Command, Option } from "commander";
@@ -58,7 +58,7 @@ function requireFew(leaf: Command, values: readonly string[]): void {
 interface Found {
   readonly leaf: Command;
   readonly names: readonly string[];
-  /** Options that stand before the command's name, or in the middle of it. */
+  /** Options that precede the command's name, or come between its words. */
   readonly early: readonly string[];
   readonly rest: readonly string[];
 }
@@ -90,7 +90,7 @@ function findCommand(program: Command, typed: readonly string[]): Found {
 interface Read {
   /** The values before `--`. */
   readonly operands: readonly string[];
-  /** Where `--` stands. */
+  /** The index of `--`. */
   readonly dashesAt: number | undefined;
 }
 
@@ -103,7 +103,7 @@ function readOptions(command: Command, given: readonly string[]): Read {
       operands.push(word);
       continue;
     }
-    // Those of the program itself, as --version, are taken anywhere.
+    // Global options such as --version are accepted anywhere.
     if (isHelp(word) || (command.parent !== null && optionOf(rootOf(command), word) !== undefined)) continue;
     const option = optionOf(command, word);
     if (option === undefined) throw unknownOption(command, word);
@@ -112,7 +112,7 @@ function readOptions(command: Command, given: readonly string[]): Read {
   return { operands, dashesAt: undefined };
 }
 
-/** `--name`, `--name=value`, `-n` and `-nvalue`. */
+/** Matches `--name`, `--name=value`, `-n` and `-nvalue`. */
 function optionOf(command: Command, word: string): Option | undefined {
   if (word.startsWith("--")) {
     const [name] = word.split("=", 1);
@@ -129,7 +129,7 @@ function isHelp(word: string): boolean {
   return word === "-h" || word === "--help";
 }
 
-/** A value and no option: commander agrees as long as no option is called by a digit. */
+/** A negative number is a value. Commander agrees as long as no option is named by a digit. */
 function isNumber(word: string): boolean {
   return /^-(\d+|\d*\.\d+)(e[+-]?\d+)?$/.test(word);
 }
@@ -146,7 +146,7 @@ function unknownCommand(parent: Command, word: string): UsageError {
   const path = pathOf(parent);
   const known = parent.commands.map((command) => command.name());
   const meant = nearest(word, known);
-  // Without `balsa `: as the table has it.
+  // `otherCommands` is keyed without the leading `balsa `.
   const full = `${path} ${word.toLowerCase()}`.slice(rootOf(parent).name().length + 1);
   const other = Object.hasOwn(otherCommands, full) ? otherCommands[full] : undefined;
   let advice = `${path} --help lists the commands`;
@@ -170,7 +170,7 @@ function unknownOption(command: Command, word: string): UsageError {
   return new UsageError(`unknown option '${name}'; ${advice}`);
 }
 
-/** What the command has instead; nothing when it has nothing of the kind. */
+/** Returns this command's equivalent of another tool's option, or undefined. */
 function otherOptionOf(command: Command, letters: string): string | undefined {
   if (!Object.hasOwn(otherOptions, letters)) return undefined;
   return otherOptions[letters]?.find((text) => {

@@ -1,9 +1,9 @@
 /**
  * @module
- * The file that `--config` names: one JSON object, a key a setting.
+ * Reads the `--config` file: one JSON object, with one key per setting.
  *
- * JSON, since Node reads it; another notation would need a package in the process that holds the data. Editors may save
- * it with a byte-order mark, in UTF-16 or with any line ends.
+ * The format is JSON because Node.js parses it. Another format would add a dependency to the process that holds the
+ * data. A byte-order mark, UTF-16 and any line endings are accepted.
  */
 
 import { messageOf } from "../../../base/errors/caught.ts";
@@ -22,7 +22,7 @@ import {
 } from "./resolve.ts";
 import type { Setting } from "./setting.ts";
 
-/** One command's settings from all sources. Throws a UsageError that says what to mend. */
+/** Resolves a command's settings from all sources. Throws a UsageError that says what to fix. */
 export function readSettings(table: readonly Setting[], flags: Flags): Settings {
   return resolveSettings(table, { flags, env: process.env, file: readConfigFile(configPathOf(flags)) });
 }

@@ -1,6 +1,6 @@
 /**
  * @module
- * What a file name on the command line refers to: a regular file, possibly behind links, or a stream that can be used once.
+ * Resolves file names on the command line: a regular file, possibly behind links, or a stream that can be read once.
  */
 
 import { closeSync, lstatSync, openSync, readlinkSync, readSync, realpathSync, statSync } from "node:fs";
@@ -65,7 +65,7 @@ export function isStream(path: string): boolean {
 
 let stdinUse: string | undefined;
 
-/** Throws a UsageError at a second use of stdin, which would read nothing and take that for the content. */
+/** Throws a UsageError on a second use of stdin, which would read nothing and treat that as the content. */
 export function claimStdin(use: string): void {
   if (stdinUse !== undefined) throw new UsageError(`stdin cannot supply both ${stdinUse} and ${use}`);
   stdinUse = use;

@@ -1,6 +1,6 @@
 /**
  * @module
- * Options that several commands have, and how their values are written.
+ * Options that several commands share, and the parsers of their values.
  */
 
 import { type Command, InvalidArgumentError, Option } from "commander";
@@ -16,7 +16,7 @@ export function levelOption(): Option {
   return levels.default("linearizable");
 }
 
-/** Of commands that can destroy much at once. */
+/** For destructive commands. */
 export function yesOption(help = "do not ask before much is deleted"): Option {
   return new Option("-y, --yes", help);
 }
@@ -29,14 +29,14 @@ export function addSettings(command: Command, settings: readonly Setting[]): Com
     .allowExcessArguments(false);
 }
 
-/** Text only: types, environment and defaults are `resolve.ts`'s business. */
+/** The option stays text. `resolve.ts` applies types, variables and defaults. */
 function optionOf(setting: Setting): Option {
   const byDefault = defaultTextOf(setting);
   const choices = setting.choices === undefined ? "" : `: ${setting.choices.join(", ")}`;
   const help = `${setting.help}${choices} (${variableOf(setting)}${byDefault === "" ? "" : `; default ${byDefault}`})`;
   if (setting.type === "boolean") {
     const option = new Option(flagOf(setting), help);
-    option.negate = false; // Else commander files --no-heal under heal, as false.
+    option.negate = false; // Otherwise commander stores --no-heal as `heal: false`.
     return option;
   }
   const option = new Option(`${flagOf(setting)} <${setting.placeholder ?? "value"}>`, help);
@@ -46,7 +46,7 @@ function optionOf(setting: Setting): Option {
 
 const durationUnitsMs: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 
-/** Milliseconds. For commander, which explains what is thrown. */
+/** Parses a duration into milliseconds. Throws an InvalidArgumentError, which commander prints. */
 export function durationOf(text: string): number {
   const [, digits, unit = ""] = /^(\d{1,12})(ms|s|m|h|d)$/.exec(text) ?? [];
   const ms = Number(digits) * (durationUnitsMs[unit] ?? Number.NaN);
@@ -54,24 +54,24 @@ export function durationOf(text: string): number {
   throw new InvalidArgumentError("A time needs a unit, such as 500ms, 30s, 5m, 2h or 7d.");
 }
 
-/** As `durationOf`, and 0 without a unit. */
+/** Like `durationOf`, but also accepts 0 without a unit. */
 export function durationOrZeroOf(text: string): number {
   return text === "0" ? 0 : durationOf(text);
 }
 
-/** A revision, or the `id` of a change in the middle of a command, as 42.3. For commander. */
+/** Parses a revision, or the `id` of a change within a revision, such as 42.3. */
 export function sinceOf(text: string): number | string {
   return /^\d{1,15}\.\d{1,9}$/.test(text) ? text : revisionOf(text);
 }
 
-/** For commander, which explains what is thrown. */
+/** Throws an InvalidArgumentError, which commander prints. */
 export function revisionOf(text: string): number {
   const revision = /^\d{1,15}$/.test(text) ? Number(text) : Number.NaN;
   if (Number.isSafeInteger(revision)) return revision;
   throw new InvalidArgumentError("A revision is a whole number.");
 }
 
-/** For commander, which explains what is thrown. */
+/** Throws an InvalidArgumentError, which commander prints. */
 export function limitOf(text: string): number {
   const limit = /^\d{1,15}$/.test(text) ? Number(text) : 0;
   if (limit >= 1) return limit;

@@ -1,9 +1,9 @@
 /**
  * @module
- * Names that commands and options have in etcdctl, consul, redis-cli and similar programs, and what they are called here.
+ * Maps the commands and options of etcdctl, consul, redis-cli and similar tools to their equivalents here.
  */
 
-/** By the words typed after `balsa`; the value is what to type there instead. */
+/** Maps the words after `balsa` to the command to suggest. */
 export const otherCommands: Readonly<Record<string, string>> = {
   set: "put <key> [value]",
   setnx: "put <key> [value] --if-absent",
@@ -59,7 +59,7 @@ export const otherCommands: Readonly<Record<string, string>> = {
   "member join": "member add <id>",
 };
 
-/** By the option typed, without its dashes: what to write instead, the first that the command has. */
+/** Maps an option without its dashes to suggestions. The first one that the command supports is used. */
 export const otherOptions: Readonly<Record<string, readonly string[]>> = {
   w: ["-o simple|table|json"],
   "write-out": ["-o simple|table|json"],

@@ -1,6 +1,6 @@
 /**
  * @module
- * Where a setting's value comes from: flag, then environment, then config file, then default.
+ * Resolves a setting's value. Precedence: flag, environment, config file, default.
  */
 
 import { existsSync } from "node:fs";
@@ -10,7 +10,7 @@ import { intendedPath, unquote } from "../../../cluster/options/user-path.ts";
 import { byteUnits, durationUnits, flagOf, type Setting, type SettingValue, type Unit, variableOf } from "./setting.ts";
 import { everySetting } from "./settings.ts";
 
-/** Wrong usage: one line that says what to mend. The process exits 2. */
+/** Invalid usage. The message is one line that says what to fix, and the exit code is 2. */
 export class UsageError extends Error {
   constructor(message: string) {
     super(message);
@@ -18,10 +18,10 @@ export class UsageError extends Error {
   }
 }
 
-/** As commander gives them: text, a list of texts, or true. */
+/** Commander's parsed options: strings, lists of strings, numbers or true. */
 export type Flags = Readonly<Record<string, unknown>>;
 
-/** A parsed config file, and what it is called in a refusal. */
+/** A parsed config file, with its path for error messages. */
 export interface ConfigFile {
   readonly path: string;
   readonly entries: Readonly<Record<string, unknown>>;
@@ -30,7 +30,7 @@ export interface ConfigFile {
 export interface Sources {
   readonly flags: Flags;
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Undefined when there is none. */
+  /** Undefined without a config file. */
   readonly file: ConfigFile | undefined;
 }
 
@@ -38,7 +38,7 @@ export interface Sources {
 export class Settings {
   readonly #values: ReadonlyMap<string, SettingValue | undefined>;
 
-  /** Holds an entry for each of the command's settings, undefined when nothing gave it a value. */
+  /** `values` has an entry for each of the command's settings, which is undefined if the setting is unset. */
   constructor(values: ReadonlyMap<string, SettingValue | undefined>) {
     this.#values = values;
   }
@@ -53,21 +53,21 @@ export class Settings {
     return typeof value === "string" ? value : undefined;
   }
 
-  /** Throws a UsageError that names the flag when nothing gave the value. */
+  /** Throws a UsageError that names the flag if the setting is unset. */
   requiredText(setting: Setting): string {
     const value = this.text(setting.name);
     if (value !== undefined) return value;
     throw new UsageError(`${flagOf(setting)} is required (or ${variableOf(setting)}): ${setting.help}`);
   }
 
-  /** A count, a number of bytes or of milliseconds; throws a UsageError when nothing gave it. */
+  /** Returns a count, bytes or milliseconds. Throws a UsageError if the setting is unset. */
   count(name: string): number {
     const value = this.#valueOf(name);
     if (typeof value !== "number") throw new UsageError(`--${name} is required`);
     return value;
   }
 
-  /** False when nothing gave it. */
+  /** False if the setting is unset. */
   switch(name: string): boolean {
     return this.#valueOf(name) === true;
   }
@@ -77,7 +77,7 @@ export class Settings {
     return Array.isArray(value) ? value : [];
   }
 
-  /** What was chosen, by name, without what was left open. */
+  /** The name and value of each setting that is given or has a default. */
   chosen(): readonly (readonly [name: string, value: SettingValue])[] {
     return [...this.#values].flatMap(([name, value]) => (value === undefined ? [] : [[name, value] as const]));
   }
@@ -89,8 +89,8 @@ export class Settings {
 }
 
 /**
- * Throws a UsageError for a value of the wrong type, and for a name in the config file that no command has. A misspelt
- * setting would otherwise keep its default, and nobody would notice.
+ * Throws a UsageError for a value of the wrong type, and for a name in the config file that no command has. Otherwise a
+ * misspelt setting would silently keep its default.
  */
 export function resolveSettings(table: readonly Setting[], sources: Sources): Settings {
   if (sources.file !== undefined) requireKnown(sources.file);
@@ -136,7 +136,7 @@ export function pathFrom(given: string, where: string): string {
   }
 }
 
-/** The name under which commander files a flag: its words in camel case. */
+/** The key under which commander stores a flag: its name in camel case. */
 export function flagAttribute({ name }: Pick<Setting, "name">): string {
   return name.replace(/-([a-z])/g, (_, letter: string) => letter.toUpperCase());
 }
@@ -177,12 +177,12 @@ function parseCount(given: unknown): number | undefined {
   return typeof count === "number" && Number.isSafeInteger(count) && count >= 0 ? count : undefined;
 }
 
-/** Undefined for what is no number of bytes. */
+/** Undefined if the input is not a number of bytes. */
 export function parseBytes(given: unknown): number | undefined {
   return typeof given === "string" ? parseInUnits(given, byteUnits) : parseCount(given);
 }
 
-/** A number alone would leave open whether it counts seconds; only nothing is the same in every unit. */
+/** Requires a unit, because a bare number is ambiguous. Only 0 needs none. */
 function parseDuration(given: unknown): number | undefined {
   if (given === 0 || given === "0") return 0;
   return typeof given === "string" ? parseInUnits(given, durationUnits) : undefined;

@@ -1,7 +1,6 @@
 /**
  * @module
- * A setting of the command line: its name and its type. The name gives the flag, the variable and the key in a config
- * file. The type gives the units.
+ * A CLI setting. Its name determines the flag, the variable and the config file key. Its type determines the units.
  */
 
 export type SettingType = "string" | "path" | "count" | "bytes" | "duration" | "boolean" | "list";
@@ -14,21 +13,21 @@ export interface Setting {
   readonly type: SettingType;
   /** What the value is called in the help; absent for a boolean. */
   readonly placeholder?: string;
-  /** Of a duration in milliseconds. */
+  /** A duration's default is in milliseconds. */
   readonly default?: SettingValue;
-  /** What the default depends on, where it is no single value. */
+  /** Describes a default that is not a fixed value. */
   readonly defaultText?: string;
-  /** Accepted values, where they are few. */
+  /** The allowed values of an enumerated setting. */
   readonly choices?: readonly string[];
   readonly help: string;
 }
 
-/** As on the command line: `--log-level`. */
+/** The flag, such as `--log-level`. */
 export function flagOf({ name }: Setting): string {
   return `--${name}`;
 }
 
-/** As in the environment: `BALSA_LOG_LEVEL`. */
+/** The environment variable, such as `BALSA_LOG_LEVEL`. */
 export function variableOf({ name }: Pick<Setting, "name">): string {
   return `BALSA_${name.toUpperCase().replaceAll("-", "_")}`;
 }
@@ -65,7 +64,7 @@ export interface Unit {
   readonly size: number;
 }
 
-/** In the largest unit that divides it. */
+/** Formats the value in the largest unit that divides it. */
 function inUnits(value: number, units: readonly Unit[]): string {
   const unit = units.find(({ size }) => value % size === 0);
   return value === 0 || unit === undefined ? String(value) : `${value / unit.size}${unit.name}`;

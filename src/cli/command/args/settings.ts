@@ -1,6 +1,6 @@
 /**
  * @module
- * Every setting of the command line: its name, type, default and help, each said once.
+ * Defines every CLI setting: its name, type, default and help.
  */
 
 import { nearest } from "../../../base/errors/nearest.ts";
@@ -31,12 +31,12 @@ const logFormat: Setting = {
 const leaseReads: Setting = {
   name: "lease-reads",
   type: "boolean",
-  help: "answer level=lease from the leader's clock; set it on all nodes of a cluster or on none",
+  help: "serve level=lease from the leader's clock; set it on all nodes of a cluster or on none",
 };
 
 export const tlsSettings: readonly Setting[] = [
-  ...settingsOf("tls", "clients", "authorities of certificates that clients may show; none has to"),
-  ...settingsOf("peer-tls", "other nodes", "authorities of the certificates of the nodes"),
+  ...settingsOf("tls", "clients", "CAs of client certificates, which are optional"),
+  ...settingsOf("peer-tls", "other nodes", "CAs of the nodes' certificates"),
 ];
 
 function settingsOf(port: string, whom: string, authorities: string): readonly Setting[] {
@@ -107,7 +107,7 @@ export const serveSettings: readonly Setting[] = [
   {
     name: "no-heal",
     type: "boolean",
-    help: "stop when this node's log is damaged or lost, instead of letting the cluster refill it",
+    help: "stop when this node's log is damaged or lost, instead of letting the cluster resync it",
   },
   {
     name: "advertise-http",
@@ -227,10 +227,10 @@ export const serveSettings: readonly Setting[] = [
   },
 ];
 
-/** Of `balsa snapshot restore`: whose directory is made. */
+/** The settings of `balsa snapshot restore`: the new node's id and directory. */
 export const restoreSettings: readonly Setting[] = serveSettings.filter(({ name }) => name === "id" || name === "data");
 
-/** Of `balsa recover`: whose directory begins anew. */
+/** The settings of `balsa recover`: the surviving node's id and directory. */
 export const recoverSettings: readonly Setting[] = restoreSettings;
 
 export const doctorSettings: readonly Setting[] = serveSettings.filter(({ name }) => name === "data");
@@ -269,13 +269,13 @@ export const clusterSettings: readonly Setting[] = [
   logFormat,
 ];
 
-/** How nodes with TLS are known, and who asks them. */
+/** A client's TLS and authentication settings. */
 export const accessSettings: readonly Setting[] = [
   {
     name: "tls-ca",
     type: "path",
     placeholder: "file",
-    help: "trust certificates of this authority alone",
+    help: "trust certificates of this CA only",
   },
   {
     name: "tls-cert",
@@ -315,17 +315,17 @@ export const clientSettings: readonly Setting[] = [
   },
 ];
 
-/** One file may hold settings of several commands, and each command takes its own. */
+/** One config file may hold the settings of several commands. Each command reads its own. */
 export const everySetting: readonly Setting[] = [...serveSettings, ...clusterSettings, ...clientSettings];
 
-/** Holds the token itself. No flag does: every user of a machine sees what its programs were started with. */
+/** Holds the token itself. There is no such flag, because every user of a machine can see command lines. */
 export const tokenVariable = "BALSA_TOKEN";
 
 export const knownVariables: readonly string[] = ["BALSA_CONFIG", tokenVariable, ...everySetting.map(variableOf)];
 
 /**
- * A sentence for each. Only names that are near to a real one: Kubernetes gives every container variables such as
- * BALSA_SERVICE_HOST when a service is called balsa.
+ * Returns one warning per name that is close to a known one. Other names are ignored: Kubernetes sets variables such as
+ * BALSA_SERVICE_HOST in every container if a service is called balsa.
  */
 export function misspeltVariables(names: readonly string[]): readonly string[] {
   return names.flatMap((name) => {

@@ -1,6 +1,6 @@
 /**
  * @module
- * What `balsa serve` makes of its flags for TLS, held against each other.
+ * Validates the TLS flags of `balsa serve` against each other, and converts them to options.
  */
 
 import { messageOf } from "../../../base/errors/caught.ts";
@@ -10,16 +10,16 @@ import type { NodeOptions, TlsOptions } from "../../../cluster/options/options.t
 import { isStream, readSmallFile } from "./file-name.ts";
 import { type Settings, UsageError } from "./resolve.ts";
 
-/** Of clients, and of other nodes: how the names of its settings begin. */
+/** The prefix of a port's settings: `tls` for clients, `peer-tls` for other nodes. */
 type Port = "tls" | "peer-tls";
 
-/** Throws a UsageError that says which flag is missing. `warn` hears of what is given for nothing. */
+/** Throws a UsageError that names a missing flag. Calls `warn` for a flag that has no effect. */
 export function tlsOptionsOf(
   settings: Settings,
   warn: (message: string) => void,
 ): Pick<NodeOptions, "tls" | "peerTls"> {
   const tls = optionsOf(settings, "tls");
-  // Commands that ask a cluster have the same setting, and a shell or a config file may hold it for them.
+  // Only a warning: client commands share this setting, and the environment or a config file may set it for them.
   if (tls === undefined && settings.text("tls-ca") !== undefined)
     warn("--tls-ca changes nothing: without --tls-cert, this node has no TLS for clients");
   const peerTls = optionsOf(settings, "peer-tls");
@@ -27,7 +27,7 @@ export function tlsOptionsOf(
   if (peerTls === undefined) return forClients;
   const { ca, ...own } = peerTls;
   if (ca !== undefined) return { ...forClients, peerTls: { ...own, ca } };
-  throw new UsageError("--peer-tls-cert needs --peer-tls-ca: nodes know each other by certificates of one authority");
+  throw new UsageError("--peer-tls-cert needs --peer-tls-ca: nodes authenticate each other with certificates of one CA");
 }
 
 function optionsOf(settings: Settings, port: Port): TlsOptions | undefined {
@@ -48,7 +48,7 @@ function optionsOf(settings: Settings, port: Port): TlsOptions | undefined {
   throw new UsageError(`--${first} needs --${missing.join(" and --")}`);
 }
 
-/** A key in a variable is shown by whatever lists those. */
+/** Rejects inline PEM content, because a key in a variable shows up in any listing of the environment. */
 function fileOf(settings: Settings, name: string): PemSource | undefined {
   const text = settings.text(name);
   if (text === undefined) return undefined;

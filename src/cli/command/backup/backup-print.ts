@@ -1,6 +1,6 @@
 /**
  * @module
- * What the commands for backups and copies print, and show while they work.
+ * The output and the progress text of the backup, export and import commands.
  */
 
 import type { WholeBackup } from "../../../storage/backup/backup-file.ts";
@@ -8,7 +8,7 @@ import { type BackupInput, nameOfBackup } from "../../../storage/backup/source.t
 import type { Progress } from "../io/open-client.ts";
 import { type OutputFormat, print, printJson, printTable } from "../io/print.ts";
 
-/** How far a file has been read. */
+/** Sets the progress text to how much of the file has been read. */
 export function showShare(
   progress: Progress,
   input: BackupInput,
@@ -20,12 +20,12 @@ export function showShare(
 
 type Fields = Readonly<Record<string, string | number>>;
 
-/** What a backup says of itself. */
+/** The summary of a backup. */
 export function fieldsOf({ clusterId, revision, time, keys, leases, bytes }: WholeBackup): Fields {
   return { clusterId, revision, time, keys, leases, bytes };
 }
 
-/** `simple` is one line, as `revision=7 keys=2`. */
+/** `simple` prints one line, such as `revision=7 keys=2`. */
 export function printFields(output: OutputFormat, fields: Fields): void {
   if (output === "json") printJson(fields);
   else if (output === "table") printTable(Object.keys(fields), [Object.values(fields).map(String)]);

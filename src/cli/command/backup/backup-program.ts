@@ -1,6 +1,6 @@
 /**
  * @module
- * The commands that copy a whole store, or much of it, to files and back.
+ * Defines `balsa snapshot`, `balsa export` and `balsa import`.
  */
 
 import { type Command, Option } from "commander";
@@ -69,7 +69,7 @@ Examples:
   etcdctl get "" --prefix -w json | balsa import
   balsa export --endpoints http://old:8091 | balsa import --endpoints http://new:8091`;
 
-/** `exit` is given the code of the command that runs. */
+/** `exit.code` receives the command's exit code. */
 export function addBackupCommands(program: Command, exit: { code: number }): void {
   const snapshot = program.command("snapshot").description("back up a cluster, and restore it").exitOverride();
   const actionOf = (name: SnapshotCommandName, command: Command) => async (): Promise<void> => {
@@ -77,7 +77,7 @@ export function addBackupCommands(program: Command, exit: { code: number }): voi
     exit.code = await runSnapshotCommand(name, command.args[0] ?? "", command.opts());
   };
   const save = snapshot.command("save <file>").description("write a backup of a cluster to a file");
-  save.addOption(new Option("--with-tokens", "include tokens: their names, rights and hashes, no secrets"));
+  save.addOption(new Option("--with-tokens", "include tokens: their names, permissions and hashes, no secrets"));
   const data = new Option("--data <directory>", "read the directory of a stopped node instead of asking the cluster");
   save.addOption(data.conflicts(["endpoints", "level"]));
   addSettings(save.addOption(levelOption()).addOption(outputOption()), clientSettings)

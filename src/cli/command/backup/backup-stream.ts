@@ -42,7 +42,7 @@ export function makePrivate(fd: number, name: string): void {
   tell(openModeWarning(name, fstatSync(fd)) ?? undefined);
 }
 
-/** Calls `save` with the file behind all links, or with a stream for stdout, a pipe or a device. */
+/** Calls `save` with the path after resolving links, or with a stream for stdout, a pipe or a device. */
 export async function withBackupTarget(path: string, save: (target: BackupTarget) => Promise<number>): Promise<number> {
   const saveTo = async (fd: number, write: (chunk: Uint8Array) => Promise<void>): Promise<number> => {
     requireExclusive(fd);
@@ -72,7 +72,7 @@ function requireExclusive(fd: number): void {
     throw new UsageError("a backup cannot be appended to a file that has content: redirect with >, or name the file");
 }
 
-/** For one pass over the backup. */
+/** Returns an input that can be read once. */
 export function backupInputOf(path: string): BackupInput {
   if (!isStdin(path)) return isStream(path) ? { name: path, read: () => createReadStream(path) } : path;
   if (process.stdin.isTTY) throw new UsageError("a backup is not read from a terminal: redirect it, or name a file");
@@ -81,8 +81,8 @@ export function backupInputOf(path: string): BackupInput {
 }
 
 /**
- * For several passes. A stream is copied to a private temporary file. Its name is removed at once, so no data stays behind
- * however the process ends.
+ * Calls `use` with an input that can be read repeatedly. A stream is copied to a private temporary file, which is
+ * unlinked at once, so no data remains however the process exits.
  */
 export async function withRereadableBackup<Result>(
   path: string,

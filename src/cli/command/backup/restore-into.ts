@@ -1,6 +1,6 @@
 /**
  * @module
- * `balsa snapshot restore --into`: the keys of a backup, put into a running cluster.
+ * `balsa snapshot restore --into`: writes a backup's keys to a running cluster.
  */
 
 import { textOf } from "../../../client/support/bytes.ts";
@@ -12,8 +12,8 @@ import { outputOf, tell, withClient } from "../io/open-client.ts";
 import { printFields, showShare } from "./backup-print.ts";
 
 /**
- * Verifies the whole file first. Nothing may be under the prefix, so that nothing is overwritten, and what was begun can be
- * deleted with it. A key that had a lease gets the time to live of that, for itself.
+ * Verifies the entire file first. The prefix must hold no keys, so nothing is overwritten, and a partial restore can be
+ * deleted by prefix. A key that had a lease gets that lease's TTL as its own.
  */
 export async function restoreInto(input: BackupInput, flags: Flags, prefix: string): Promise<number> {
   return await withClient(flags, true, async (client, progress) => {
@@ -47,9 +47,9 @@ export async function restoreInto(input: BackupInput, flags: Flags, prefix: stri
 }
 
 interface Placing {
-  /** Stands in front of every key. */
+  /** The prefix for every key. */
   readonly start: Uint8Array;
-  /** Times to live, by the lease in the backup. */
+  /** TTLs by lease id in the backup. */
   readonly ttls: ReadonlyMap<number, number>;
 }
 

@@ -25,7 +25,7 @@ export type SnapshotCommandName = "save" | "inspect" | "restore";
 
 const clockSkewMsMax = 60_000;
 
-/** Gives the exit code: 0, or 1 when it failed. Throws a UsageError for wrong usage. */
+/** Returns the exit code: 0, or 1 on failure. Throws a UsageError for invalid usage. */
 export async function runSnapshotCommand(name: SnapshotCommandName, file: string, flags: Flags): Promise<number> {
   if (file === "") throw new UsageError("the name of the file is empty");
   try {
@@ -78,7 +78,7 @@ async function save(path: string, target: BackupTarget, flags: Flags): Promise<n
 type WriteBackup = (onBytes: (bytes: number) => void) => Promise<WholeBackup>;
 
 interface Saving {
-  /** As it was typed. */
+  /** The path as the user typed it. */
   readonly path: string;
   readonly target: BackupTarget;
   readonly signal: AbortSignal | undefined;
@@ -141,7 +141,7 @@ async function restore(path: string, flags: Flags): Promise<number> {
           ...{ backup, data, nodeId, withTokens: flags["withTokens"] === true },
           onRead: (file) => showShare(progress, backup, file),
           onVerified: () => {
-            progress.text = `${path} is whole; writing ${data}`;
+            progress.text = `${path} is verified; writing ${data}`;
           },
         }),
       ),
@@ -178,7 +178,7 @@ function warnIfOpen(path: string, code: number): number {
   return code;
 }
 
-/** Of what may befall files. Undefined for what nobody expects. */
+/** The message for a known file error; undefined for other errors. */
 function whyOf(cause: unknown): string | undefined {
   if (cause instanceof BackupFormatError || cause instanceof StorageError) return cause.message;
   return isError(cause) && "syscall" in cause ? cause.message : undefined;

@@ -5,7 +5,7 @@
 
 import type { CompletedCommand, CompletedOption } from "./command-tree.ts";
 
-/** Where nothing is completed, `-o default` completes the names of files. */
+/** `-o default` falls back to file names where the script offers nothing. */
 export function bashScript(commands: readonly CompletedCommand[]): string {
   const values = [...new Set(commands.flatMap(({ options }) => options.filter(({ takesValue }) => takesValue)))];
   const names = [...new Set(values.flatMap(({ long, short }) => (short === undefined ? [long] : [long, short])))];

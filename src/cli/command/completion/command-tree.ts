@@ -4,11 +4,11 @@
  */
 
 export interface CompletedCommand {
-  /** As it is typed after `balsa`: `lease grant`; empty for `balsa` itself. */
+  /** The words after `balsa`, such as `lease grant`. Empty for `balsa` itself. */
   readonly path: string;
   readonly description: string;
   readonly options: readonly CompletedOption[];
-  /** The commands below it, or the values that its argument may have. */
+  /** Its subcommands, or the allowed values of its argument. */
   readonly commands: readonly { readonly name: string; readonly description: string }[];
   /** Whether a command to run may follow `--`. */
   readonly runs: boolean;

@@ -1,6 +1,6 @@
 /**
  * @module
- * What a shell can complete, read from the same definitions as the help.
+ * Derives shell completions from the same definitions as the help.
  */
 
 import type { Command, Option } from "commander";
@@ -53,7 +53,7 @@ function completedOption(option: Option): readonly CompletedOption[] {
   const completed: CompletedOption = {
     long,
     short: typeof short === "string" ? short : undefined,
-    // The variable and the default are for those who read the help.
+    // Omits the variable and the default, which belong only in the help.
     description: option.description.replace(/ \(BALSA_.*$/, ""),
     takesValue: required,
     choices: argChoices ?? setting?.choices ?? [],

@@ -13,7 +13,7 @@ export type CacheCommandName = "list" | "show" | "put" | "remove" | "get" | "for
 
 const counters = ["hits", "misses", "loads", "evictions", "entries", "bytes"] as const;
 
-/** Gives the exit code: 0, or 1 when it failed. Throws a UsageError for wrong usage. */
+/** Returns the exit code: 0, or 1 on failure. Throws a UsageError for invalid usage. */
 export async function runCacheCommand(
   name: CacheCommandName,
   [group = "", key = ""]: readonly string[],
@@ -27,7 +27,7 @@ export async function runCacheCommand(
         printGroups(output, await client.caches.list());
         return 0;
       case "show":
-        // Settings are of many kinds: only JSON says them all.
+        // Always JSON, because the settings do not fit one table row.
         printJson(await client.caches.get(group));
         return 0;
       case "put":
@@ -81,7 +81,7 @@ function bytesOf(text: string): number {
   throw new UsageError(`--bytes-max: ${JSON.stringify(text)} is no number of bytes, such as 1000000 or 64MiB`);
 }
 
-/** A line a group; `json` is an array of all that the node said. */
+/** Prints one line per group. `json` prints the node's complete response as an array. */
 function printGroups(output: OutputFormat, groups: readonly CacheGroupStatus[]): void {
   if (output === "json") return printJson(groups);
   const rows = groups.map((group) => [group.name, ...counters.map((counter) => String(group[counter]))]);

@@ -1,6 +1,6 @@
 /**
  * @module
- * `balsa cache`: its commands, their arguments and options, and an example of each.
+ * Defines `balsa cache`: its subcommands, options and examples.
  */
 
 import { type Command, Option } from "commander";
@@ -20,8 +20,8 @@ const groupOptions: readonly Option[] = [
   new Option("--prefix <prefix>", "values are those of the store's keys with this prefix").conflicts("origin"),
   new Option("--origin <url>", "values come from this folder of an HTTP server, ending in /"),
   new Option("--bytes-max <bytes>", "bytes of keys and values that each node keeps (default 64MiB)"),
-  new Option("--ttl <time>", "load a value anew after this time"),
-  new Option("--stale <time>", "serve an expired value so long while a new one is loaded"),
+  new Option("--ttl <time>", "reload a value after this time"),
+  new Option("--stale <time>", "serve an expired value for this long while a new one is loaded"),
   new Option("--timeout <time>", "how long the source may take (default 5s)"),
   new Option("--follow-cache-control", "with --origin: keep a response only as long as its headers allow (RFC 9111)"),
   new Option("--pass-content-type", "with --origin: serve values with the origin's Content-Type"),
@@ -40,12 +40,12 @@ const shapes: Readonly<Record<CacheCommandName, Shape>> = {
   },
   put: {
     usage: "put <group>",
-    description: "make a group on all nodes, or change it",
+    description: "create a group on all nodes, or change it",
     options: groupOptions,
     example:
       "balsa cache put users --prefix users/\nbalsa cache put images --origin http://127.0.0.1:3000/images/ --ttl 5m",
   },
-  remove: { usage: "remove <group>", description: "end a group on all nodes", example: "balsa cache remove users" },
+  remove: { usage: "remove <group>", description: "remove a group on all nodes", example: "balsa cache remove users" },
   get: {
     usage: "get <group> <key>",
     description: "print a value (exit 1 if the source does not have it)",
@@ -53,12 +53,12 @@ const shapes: Readonly<Record<CacheCommandName, Shape>> = {
   },
   forget: {
     usage: "forget <group> <key>",
-    description: "make all nodes load a key anew",
+    description: "make all nodes reload a key",
     example: "balsa cache forget images logo.png",
   },
 };
 
-/** `run` is given the code of the command that runs. */
+/** `run.code` receives the command's exit code. */
 export function addCacheCommands(program: Command, run: Run): void {
   const cache = program.command("cache").description("cache groups, which keep values in memory").exitOverride();
   for (const [name, { usage, description, options = [], example }] of Object.entries(shapes)) {

@@ -1,28 +1,29 @@
 /**
  * @module
- * The command that `balsa lock` and `balsa watch` run: started without a shell, and ended with what it started.
+ * The child process of `balsa lock` and `balsa watch`. It is started without a shell, and terminated with its
+ * descendants.
  */
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { constants } from "node:os";
 import { sleep } from "../../../base/async/timer.ts";
 
-/** As `env`, `timeout` and shells have them. */
+/** The exit codes that `env`, `timeout` and shells use. */
 const notExecutableCode = 126;
 const notFoundCode = 127;
 
 const goneEveryMs = 20;
 
 export interface ChildOptions {
-  /** Beside this process's own variables. */
+  /** Added to this process's environment. */
   readonly env: Readonly<Record<string, string>>;
-  /** What it reads; this process's own stdin when not given. */
+  /** The child's input. Default: this process's stdin. */
   readonly stdin?: Uint8Array;
 }
 
 /**
- * On a terminal it belongs to the same process group as this process, so that Ctrl-C and Ctrl-Z reach both. Elsewhere it
- * has a group of its own: a signal then reaches also what `sh -c` or a script has started.
+ * On a terminal, the child shares this process's group, so Ctrl-C and Ctrl-Z reach both. Otherwise it gets its own
+ * group, so a signal also reaches processes that `sh -c` or a script has started.
  */
 export class ChildCommand {
   /** Resolves with its exit code; 128 + n after signal n, 126 when it cannot be executed, 127 when it is not found. */
@@ -52,17 +53,17 @@ export class ChildCommand {
         finish(cause.code === "ENOENT" ? notFoundCode : notExecutableCode);
       });
     });
-    // A command need not read what it is given.
+    // The child may exit without reading its input.
     this.#child.stdin?.on("error", () => undefined);
     this.#child.stdin?.end(stdin);
   }
 
-  /** Hands on a signal that this process was sent. Ctrl-C on a terminal has reached the command already. */
+  /** Forwards a signal that this process received. Ctrl-C on a terminal has already reached the child. */
   pass(signal: NodeJS.Signals): void {
     if (this.#running && !(this.#onTerminal && signal === "SIGINT")) this.#send(signal);
   }
 
-  /** SIGTERM, and SIGKILL for what is left after `graceMs`. Resolves when it is gone. */
+  /** Sends SIGTERM, then SIGKILL to processes that remain after `graceMs`. Resolves once the child has exited. */
   async end(graceMs: number): Promise<void> {
     const untilMs = performance.now() + graceMs;
     let gone = !this.#send("SIGTERM");
@@ -74,7 +75,7 @@ export class ChildCommand {
     await this.ended;
   }
 
-  /** False when there is nothing left to send it to. A group exists until the last process in it has ended. */
+  /** Returns false if no process is left to signal. A group exists until its last process has exited. */
   #send(signal: NodeJS.Signals | 0): boolean {
     const { pid } = this.#child;
     if (pid === undefined) return false;

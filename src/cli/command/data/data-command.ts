@@ -34,7 +34,7 @@ export type DataCommandName = "get" | "put" | "del" | "keys" | "txn" | "compact"
 
 const writing: ReadonlySet<DataCommandName> = new Set(["put", "del", "txn", "compact"]);
 
-/** Gives the exit code: 0, or 1 when it failed or the key does not exist. Throws a UsageError for wrong usage. */
+/** Returns the exit code: 0, or 1 on failure or a missing key. Throws a UsageError for invalid usage. */
 export async function runDataCommand(name: DataCommandName, args: readonly string[], flags: Flags): Promise<number> {
   return await withClient(flags, writing.has(name), async (client, progress) => {
     switch (name) {
@@ -145,7 +145,7 @@ async function compact(client: BalsaClient, given: string, flags: Flags): Promis
   return 0;
 }
 
-/** Asks every endpoint; fails when none answers. */
+/** Queries every endpoint, and fails if none responds. */
 async function status(client: BalsaClient, flags: Flags): Promise<number> {
   const asked = client.endpoints.map(async (endpoint) => ({ endpoint, status: await client.status(endpoint) }));
   const answers = [];
@@ -178,8 +178,8 @@ function conditionOf(flags: Flags): Condition | undefined {
 }
 
 /**
- * Throws a UsageError for bytes that are no text, and BAD_REQUEST for a text that is no JSON: what a node would say, but
- * no node is asked.
+ * Throws a UsageError for bytes that are not text. For invalid JSON it throws BAD_REQUEST, as a node would, without
+ * sending a request.
  */
 export function transactionText(given: string | Uint8Array): string {
   const text = typeof given === "string" ? given : textOf(given);

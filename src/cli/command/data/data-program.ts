@@ -1,6 +1,6 @@
 /**
  * @module
- * The commands that read and write what a cluster stores: their arguments, options, and an example of each.
+ * Defines the commands for keys and leases: their arguments, options and examples.
  */
 
 import { type Command, Option } from "commander";
@@ -16,7 +16,7 @@ interface Shape {
   readonly example: string;
 }
 
-const maxAge = new Option("--max-age <time>", "with --level stale: refuse older answers, such as 500ms or 5s");
+const maxAge = new Option("--max-age <time>", "with --level stale: reject older data, such as 500ms or 5s");
 const revision = new Option("--revision <revision>", "as of this revision").argParser(revisionOf);
 const readOptions: readonly Option[] = [levelOption(), maxAge.argParser(durationOf), revision];
 const prefix = (what: string): Option => new Option("--prefix", `${what} all keys with this prefix`);
@@ -108,7 +108,7 @@ const leaseShapes: Readonly<Record<LeaseCommandName, Shape>> = {
   },
 };
 
-/** `exit` is given the code of the command that runs. */
+/** `exit.code` receives the command's exit code. */
 export function addDataCommands(program: Command, exit: { code: number }): void {
   for (const [name, shape] of Object.entries(shapes)) {
     addCommand(program, shape).action(async (...given: unknown[]) => {

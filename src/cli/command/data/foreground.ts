@@ -1,13 +1,14 @@
 /**
  * @module
- * Signals for a command that runs others: they reach the one that runs, and end the waiting between them.
+ * Signal handling for commands that run child processes. A signal is forwarded to the running child, and interrupts any
+ * wait between children.
  */
 
 import { onStopSignal } from "../../../cluster/launch/stop-signal.ts";
 import { ChildCommand, type ChildOptions, codeOf } from "./child-command.ts";
 
 export class Foreground {
-  /** Fires at the first signal, whose name is the reason. The command that runs may go on for as long as it likes. */
+  /** Aborts at the first signal, with its name as the reason. The running child is not forced to exit. */
   readonly interrupted: AbortSignal;
   #child: ChildCommand | undefined;
 
@@ -25,7 +26,7 @@ export class Foreground {
     onStopSignal({ stop, stopAtOnce });
   }
 
-  /** 128 + n after signal n; 0 when there was none. */
+  /** 128 + n after signal n, or 0 without a signal. */
   get interruptedCode(): number {
     return this.interrupted.aborted ? codeOf(this.interrupted.reason as NodeJS.Signals) : 0;
   }

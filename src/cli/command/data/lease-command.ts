@@ -19,12 +19,11 @@ import { printGranted, printKept, printLeases } from "../io/print-items.ts";
 
 export type LeaseCommandName = "grant" | "keepalive" | "list" | "get" | "revoke";
 
-/** Asked for so often within its TTL. */
 const keepAlivesPerTtl = 4;
 const retryPauseMs = 1_000;
 const ttlMsMin = 1_000;
 
-/** Gives the exit code: 0, or 1 when it failed. Throws a UsageError for wrong usage. */
+/** Returns the exit code: 0, or 1 on failure. Throws a UsageError for invalid usage. */
 export async function runLeaseCommand(name: LeaseCommandName, given: string, flags: Flags): Promise<number> {
   const output = outputOf(flags);
   return await withClient(flags, name === "grant" || name === "revoke", async (client, progress) => {
@@ -52,7 +51,7 @@ export async function runLeaseCommand(name: LeaseCommandName, given: string, fla
   });
 }
 
-/** Its keys go with it: asks before that are many. */
+/** Revoking deletes the lease's keys, so this asks for confirmation if there are many. */
 async function mayRevoke(client: BalsaClient, id: string, flags: Flags): Promise<boolean> {
   if (promptOf(flags) === undefined) return true;
   const { keys } = await client.leases.get(id);
@@ -60,8 +59,8 @@ async function mayRevoke(client: BalsaClient, id: string, flags: Flags): Promise
 }
 
 /**
- * Until Ctrl-C, or until the cluster says that the lease has ended. While no node answers, and while there is no leader,
- * it goes on asking: a new leader gives every lease its whole TTL again.
+ * Renews the lease until Ctrl-C, or until the cluster reports that it has expired. Keeps retrying while no node
+ * responds or there is no leader, because a new leader resets every lease to its full TTL.
  */
 async function keepAlive(client: BalsaClient, id: string, flags: Flags, progress: Progress): Promise<number> {
   const { text } = progress;

@@ -1,6 +1,6 @@
 /**
  * @module
- * `balsa lock`: waits for a lock, runs a command while it is held, and hands on how that ended.
+ * `balsa lock`: acquires a lock, runs a command while holding it, and returns the command's exit code.
  */
 
 import { sleep } from "../../../base/async/timer.ts";
@@ -16,13 +16,13 @@ import { printJson, printTable } from "../io/print.ts";
 import { reportSilence } from "../io/silence.ts";
 import { Foreground } from "./foreground.ts";
 
-/** As `timeout` has it for its own failures: a command seldom ends with it. */
+/** The code that `timeout` uses for its own failures. Commands rarely exit with it. */
 export const lostCode = 125;
 
 const ttlMsMin = 1_000;
 const pauseMs = 500;
 
-/** Gives the command's exit code, 1 when the lock was not to be had, `lostCode` when it was lost. */
+/** Returns the command's exit code, 1 if the lock was not acquired, or `lockLostExitCode` if it was lost. */
 export async function runLockCommand(name: string, command: readonly string[], flags: Flags): Promise<number> {
   if (name === "") throw new UsageError("a lock needs a name, as in balsa lock nightly -- ./backup.sh");
   const ttlMs = numberFlag(flags, "ttl");
@@ -46,8 +46,8 @@ export async function runLockCommand(name: string, command: readonly string[], f
 }
 
 /**
- * Undefined when a signal came first. Goes on trying while the cluster fails over or nobody answers; whoever lost its
- * place in line meanwhile begins again at its end.
+ * Returns undefined if interrupted by a signal. Retries during a failover and while no node responds. A waiter that
+ * loses its queue position meanwhile goes to the back of the queue.
  */
 async function acquire(
   client: BalsaClient,
@@ -113,7 +113,7 @@ async function runHolding(
   return lostCode;
 }
 
-/** Until Ctrl-C: for scripts that do their work beside this process. */
+/** Holds the lock until Ctrl-C, for scripts that work alongside this process. */
 async function hold(lock: Lock, flags: Flags, interrupted: AbortSignal): Promise<number> {
   const { name, key, fence } = lock;
   const output = outputOf(flags);
@@ -126,7 +126,7 @@ async function hold(lock: Lock, flags: Flags, interrupted: AbortSignal): Promise
   return lostCode;
 }
 
-/** Keeps the process alive: the signals of a lock do not. */
+/** Waits for the first abort. The timer keeps the process alive, which a lock's signals do not. */
 async function firstOf(signals: readonly AbortSignal[]): Promise<void> {
   const first = AbortSignal.any([...signals]);
   await sleep(2 ** 31 - 1, first);

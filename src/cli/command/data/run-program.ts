@@ -1,17 +1,17 @@
 /**
  * @module
- * The commands that run another one: what they take, and an example of each.
+ * Defines `balsa lock` and `balsa watch`, which run child commands: their options and examples.
  */
 
 import { type Command, Option } from "commander";
 import { addSettings, durationOf, durationOrZeroOf, outputOption, sinceOf } from "../args/option.ts";
 import { clientSettings } from "../args/settings.ts";
 
-/** What one run of the command line is about, beside commander's own values. */
+/** The state of one CLI invocation that commander does not hold. */
 export interface Run {
-  /** The exit code of the command that runs. */
+  /** The exit code. */
   code: number;
-  /** The command that was given after `--`, word by word. */
+  /** The child command after `--`, split into words. */
   command?: readonly string[];
 }
 
@@ -73,7 +73,7 @@ export function addRunCommands(program: Command, run: Run): void {
     .addOption(new Option("--since <revision>", "start with the changes after this revision").argParser(sinceOf))
     .addOption(new Option("--prev", "add what the key was before"))
     .addOption(
-      new Option("--on-failure <what>", "if the command fails: exit with its code, go on, or run it again")
+      new Option("--on-failure <what>", "if the command fails: exit with its code, continue, or run it again")
         .choices(["stop", "continue", "retry"])
         .default("stop"),
     )

@@ -17,7 +17,7 @@ import { Foreground } from "./foreground.ts";
 const retryPauseMsMin = 1_000;
 const retryPauseMsMax = 60_000;
 
-/** Until Ctrl-C, then 0; the exit code of a command that failed, unless it is to go on. */
+/** Returns 0 after Ctrl-C. With `--on-failure stop`, returns the exit code of a failed command. */
 export async function runWatchCommand(
   key: string | undefined,
   command: readonly string[],
@@ -63,12 +63,12 @@ function sinceIn(flags: Flags): string | number | undefined {
   return typeof since === "string" || typeof since === "number" ? since : undefined;
 }
 
-/** Runs the command for one change after the other; the watch waits meanwhile, and loses nothing. */
+/** Runs the command for each change in turn. The watch waits meanwhile, and loses no changes. */
 class ChangeRunner {
   readonly #command: readonly string[];
   readonly #flags: Flags;
   readonly #foreground: Foreground;
-  /** Where the watch stood before the change at hand. */
+  /** The id of the last handled change, or the initial `--since`. */
   #doneId: string | undefined;
 
   constructor(command: readonly string[], flags: Flags, foreground: Foreground) {
@@ -78,14 +78,14 @@ class ChangeRunner {
     this.#doneId = sinceIn(flags)?.toString();
   }
 
-  /** Undefined to go on, or the exit code with which to end. */
+  /** Returns undefined to continue, or the code with which to exit. */
   async run(change: Change): Promise<number | undefined> {
     const { interrupted } = this.#foreground;
     const onFailure = textFlag(this.#flags, "onFailure") ?? "stop";
     for (let pauseMs = retryPauseMsMin; ; pauseMs = Math.min(2 * pauseMs, retryPauseMsMax)) {
       const code = await this.#foreground.start(this.#command, this.#inputOf(change)).ended;
       if (code === 0 || (onFailure === "continue" && !interrupted.aborted)) {
-        if (code !== 0) complain(change, code, "going on with the next change");
+        if (code !== 0) complain(change, code, "continuing with the next change");
         this.#doneId = change.id;
         return interrupted.aborted ? 0 : undefined;
       }
@@ -108,7 +108,7 @@ class ChangeRunner {
       env: {
         ...clientVariables(this.#flags),
         BALSA_WATCH_KIND: kind,
-        // Variables hold text without NUL; the base64 is always there.
+        // A variable can hold only text without NUL. The base64 form is always set.
         BALSA_WATCH_KEY: isUtf8(key) && !key.includes(0) ? textOf(key) : "",
         BALSA_WATCH_KEY_BASE64: base64Of(key),
         BALSA_WATCH_REVISION: String(revision),

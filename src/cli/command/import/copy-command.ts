@@ -16,7 +16,7 @@ import { readImport } from "./import-input.ts";
 import { ImportError } from "./import-line.ts";
 import { KeyLoader } from "./key-loader.ts";
 
-/** Gives the exit code. */
+/** Returns the exit code. */
 export async function runExport(prefix: string, flags: Flags): Promise<number> {
   return await withClient(flags, false, async (client, progress) => {
     makePrivate(process.stdout.fd, "the export's file");
@@ -38,7 +38,7 @@ function noKeysMessage(prefix: string): string {
   return `no key has the prefix ${JSON.stringify(prefix)}; ${advice}`;
 }
 
-/** Gives the exit code. Lines of JSON are stored up to the first bad one; other formats are validated first. */
+/** Returns the exit code. Lines of JSON are stored up to the first invalid one. Other formats are validated first. */
 export async function runImport(file: string | undefined, flags: Flags): Promise<number> {
   const path = file === undefined || isStdin(file) ? undefined : file;
   return await withClient(flags, true, async (client, progress) => {

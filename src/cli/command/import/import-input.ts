@@ -18,8 +18,8 @@ import {
 } from "./import-line.ts";
 
 /**
- * Lines of JSON are streamed, and `position.line` follows them. Every other format is read whole and validated before its
- * first key is yielded, and `position.line` stays 0. Throws an ImportError.
+ * Lines of JSON are streamed, and `position.line` tracks the current line. Every other format is read completely and
+ * validated before its first key is yielded, and `position.line` stays 0. Throws an ImportError.
  */
 export async function* readImport(
   chunks: AsyncIterable<Uint8Array>,

@@ -1,6 +1,7 @@
 /**
  * @module
- * The JSON formats that `balsa import` reads whole: etcd's, Consul's, indented exports, and an object of names and values.
+ * The JSON formats that `balsa import` reads into memory: etcd's, Consul's, indented exports, and an object of names
+ * and values.
  */
 
 import { findFault, parseJsonText, placeOf } from "../../../base/json/parse.ts";

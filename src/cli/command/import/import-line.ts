@@ -1,6 +1,6 @@
 /**
  * @module
- * What `balsa import` reads, line by line.
+ * Splits the input of `balsa import` into lines, and parses exported items.
  */
 
 import { isUtf8 } from "node:buffer";
@@ -10,15 +10,15 @@ import { wideEncodingOf } from "../../../base/json/text.ts";
 import { bytesOf } from "../../../client/support/bytes.ts";
 import type { LoadedKey } from "./key-loader.ts";
 
-/** Says what is wrong with the input. */
+/** The input is invalid. */
 export class ImportError extends Error {}
 
 export interface ImportedItem extends LoadedKey {
-  /** Whether it went with a lease where it comes from. */
+  /** Whether the key had a lease in the source cluster. */
   readonly hadLease: boolean;
 }
 
-/** For one line, and for a format that is read whole. More than the largest value takes as JSON. */
+/** The limit for one line, and for a format that is read into memory. It exceeds the largest value's size as JSON. */
 export const importBytesMax: number = 64 * 1024 * 1024;
 const lineEnd = 10;
 
@@ -28,7 +28,7 @@ export function tooLarge(what: string): ImportError {
   );
 }
 
-/** UTF-16, as PowerShell saves what a program prints, becomes UTF-8; other bytes stay as they are. */
+/** Converts UTF-16, which PowerShell writes for redirected output, to UTF-8. Other input is unchanged. */
 async function* inUtf8(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
   let decoder: Decoder | null | undefined;
   // A pipe may deliver the two bytes that show the encoding one by one.
@@ -57,7 +57,7 @@ function decodeWide(decoder: Decoder, chunk?: Uint8Array): Uint8Array {
   }
 }
 
-/** Without their ends; the last one may lack its end. Throws an ImportError. */
+/** Yields lines without their line feeds. The last line may be unterminated. Throws an ImportError. */
 export async function* linesIn(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer, void, void> {
   let begun: Buffer[] = [];
   let bytes = 0;
@@ -76,7 +76,7 @@ export async function* linesIn(chunks: AsyncIterable<Uint8Array>): AsyncGenerato
   if (bytes > 0) yield Buffer.concat(begun);
 }
 
-/** What `balsa export` prints and `GET /keys` has beside them. */
+/** Metadata fields in the output of `balsa export` and `GET /keys`. */
 const ignored = ["createRevision", "modRevision", "version", "lease"];
 export const itemFields: readonly string[] = ["key", "keyBase64", "value", "valueBase64", ...ignored];
 

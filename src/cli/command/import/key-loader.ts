@@ -1,15 +1,15 @@
 /**
  * @module
- * Puts many keys: small ones together in one transaction, large ones alone.
+ * Writes many keys. Small ones are batched into transactions, and large ones are written individually.
  */
 
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import type { PutOperation } from "../../../client/api/transaction.ts";
 import type { BalsaClient } from "../../../client/balsa-client.ts";
 
-/** Of one transaction: below what it may have, and what waits behind it waits for milliseconds. */
+/** Keys per transaction. Below the server's limit, and few enough to delay other writes by only milliseconds. */
 const keysMax = 100;
-/** Six times as many as JSON at worst: within every node's bounds. */
+/** Bytes per transaction. JSON escaping can multiply this by six, which still fits every node's body limit. */
 const bytesMax = 128 * 1024;
 
 export interface LoadedKey {
@@ -23,16 +23,16 @@ export class KeyLoader {
   readonly #onlyAbsent: boolean;
   #waiting = new Map<string, PutOperation>();
   #bytes = 0;
-  /** Keys that the cluster has now. */
+  /** The number of keys stored so far. */
   loaded = 0;
 
-  /** With `onlyAbsent`, a key that exists already ends the work with `PRECONDITION_FAILED`. */
+  /** With `onlyAbsent`, an existing key fails the load with `PRECONDITION_FAILED`. */
   constructor(client: BalsaClient, { onlyAbsent }: { readonly onlyAbsent: boolean }) {
     this.#client = client;
     this.#onlyAbsent = onlyAbsent;
   }
 
-  /** A key that comes twice has the later value. */
+  /** If a key is added twice, the later value wins. */
   async add({ key, value, ttlMs }: LoadedKey): Promise<void> {
     const bytes = key.byteLength + value.byteLength;
     const name = Buffer.from(key).toString("latin1");
@@ -56,7 +56,7 @@ export class KeyLoader {
       if: this.#onlyAbsent ? compares : [],
       then: puts.map((put) => ({ put })),
     });
-    if (!succeeded) throw new BalsaError("PRECONDITION_FAILED", "somebody else has put one of these keys meanwhile");
+    if (!succeeded) throw new BalsaError("PRECONDITION_FAILED", "another client has put one of these keys meanwhile");
     this.loaded += puts.length;
   }
 }

@@ -1,16 +1,16 @@
 /**
  * @module
- * What the command line adds for those who may have meant something else: about endpoints, keys and values.
+ * Hints for likely mistakes with endpoints, keys and values.
  */
 
 import { existsSync } from "node:fs";
 import type { BalsaError } from "../../../base/errors/balsa-error.ts";
 import type { Flags } from "../args/resolve.ts";
 
-/** A sentence, or undefined when there is nothing to add to the error. */
+/** Returns a hint to print after the error, or undefined. */
 export function adviceOn(error: BalsaError, endpoints: readonly URL[], flags: Flags): string | undefined {
   if (error.code === "UNAUTHENTICATED") return adviceOnToken(flags);
-  // What is wrong with an origin, the node has said.
+  // The node's error already explains a forbidden origin.
   if (error.code === "FORBIDDEN" && flags["origin"] === undefined)
     return "balsa token list shows what each token may do";
   if (error.code === "UNREACHABLE" || error.code === "CONNECTION_LOST")
@@ -27,9 +27,9 @@ function adviceOnToken(flags: Flags): string {
 
 function adviceOnConnection({ message }: BalsaError, endpoints: readonly URL[], flags: Flags): string | undefined {
   if (message.includes("Parse Error")) {
-    return "what answers there does not speak HTTP; use the --http address of a node, not its --raft address";
+    return "that server does not speak HTTP; use the --http address of a node, not its --raft address";
   }
-  if (message.includes("authority that is not trusted")) return "--tls-ca names the file with that authority: ca.crt";
+  if (message.includes("that is not trusted")) return "--tls-ca names the file with that CA: ca.crt";
   if (["speaks", "certificate of", "a proxy responded"].some((words) => message.includes(words))) return undefined;
   if (message.includes("socket hang up") && endpoints.some(({ protocol }) => protocol === "http:"))
     return "if that node takes connections with TLS only, its endpoint begins with https://";
@@ -42,14 +42,14 @@ function adviceOnConnection({ message }: BalsaError, endpoints: readonly URL[], 
   return "is a node running? balsa cluster starts three here; --endpoints host:port names others";
 }
 
-/** For who typed a pattern, as other stores and shells take it; undefined for any other key. */
+/** A hint for a key that looks like a glob pattern. Undefined for other keys. */
 export function adviceOnPattern(key: string): string | undefined {
   if (!/[*?]$/.test(key)) return undefined;
   const prefix = key.replace(/[*?]+$/, "");
   return `${JSON.stringify(key)} is taken as a key, not as a pattern; ${JSON.stringify(prefix)} is the prefix`;
 }
 
-/** For who means stdin or a file by a value, as consul takes it; undefined for any other value. */
+/** A hint for `-` and `@file`, which mean stdin and a file in Consul. Undefined for other values. */
 export function adviceOnValue(value: string): string | undefined {
   if (value === "-") return 'the value is "-" itself; leave it out to read the value from stdin';
   const file = value.slice(1);

@@ -1,6 +1,6 @@
 /**
  * @module
- * How a command reaches nodes with TLS, and who it says it is: certificates and a token, from files as people save them.
+ * Reads a client command's TLS credentials and token from files and variables.
  */
 
 import { StartError } from "../../../base/errors/balsa-error.ts";
@@ -40,7 +40,7 @@ async function authoritiesIn(path: string): Promise<string> {
   return certificates.map(String).join("");
 }
 
-/** The flag first, then the variable with the token itself, then the file that a variable or the config file names. */
+/** Precedence: `--token-file`, then `BALSA_TOKEN`, then the file that a variable or the config file names. */
 export function tokenOf(flags: Flags, settings: Settings): { readonly token?: string; readonly path?: string } {
   const typed = variableValue(process.env[tokenVariable], "string") ?? "";
   if (flags["tokenFile"] === undefined && typed !== "") return { token: checked(typed, tokenVariable) };
@@ -51,7 +51,7 @@ export function tokenOf(flags: Flags, settings: Settings): { readonly token?: st
   return isStream(path) ? { token } : { token, path };
 }
 
-/** Never shows what is there: it may be a secret, or a part of one. */
+/** Errors never include the text, which may contain a secret. */
 function checked(text: string, where: string): string {
   if (text === "") throw new UsageError(`${where} is empty`);
   if (isToken(text)) return text;

@@ -9,9 +9,9 @@ import type { BalsaClient } from "../../../client/balsa-client.ts";
 import type { Flags } from "../args/resolve.ts";
 import { wasTypedAtPrompt } from "../args/typed-command.ts";
 
-/** More than somebody types by hand: a prefix that holds so many may be a slip. */
+/** Deleting more keys than this needs confirmation, because the prefix may be a typo. */
 const unaskedKeysMax = 100;
-/** One page: to count further would take as long as the deletion. */
+/** One page. Counting further would take as long as the deletion. */
 const countedKeysMax = 1_000;
 
 export interface Terminal {
@@ -25,7 +25,10 @@ export function terminalOf(flags: Flags): Terminal | undefined {
   return flags["yes"] !== true && stdin.isTTY && stderr.isTTY ? { input: stdin, output: stderr } : undefined;
 }
 
-/** For commands that go on unasked in a script. Also undefined in a script that was started from a terminal. */
+/**
+ * For commands that proceed without confirmation in scripts. Also undefined in a script that was started from a
+ * terminal.
+ */
 export function promptOf(flags: Flags): Terminal | undefined {
   const terminal = terminalOf(flags);
   return terminal !== undefined && wasTypedAtPrompt() ? terminal : undefined;
@@ -49,7 +52,7 @@ export function confirm({ input, output }: Terminal, question: string): Promise<
   });
 }
 
-/** Asks before a whole store is deleted, or more keys than `unaskedKeysMax`. False when it was declined. */
+/** Asks before deleting the entire store, or more than `unconfirmedKeysMax` keys. Returns false if declined. */
 export async function mayDelete(client: BalsaClient, prefix: string, flags: Flags): Promise<boolean> {
   const terminal = promptOf(flags);
   if (terminal === undefined) return true;
@@ -60,13 +63,13 @@ export async function mayDelete(client: BalsaClient, prefix: string, flags: Flag
   return accepted(await confirm(terminal, `This deletes ${what}. Go on?`));
 }
 
-/** As `mayDelete`, where it is known already what would happen. */
+/** Asks the question at a prompt, and returns true in a script. Returns false if declined. */
 export async function mayGoOn(question: string, flags: Flags): Promise<boolean> {
   const terminal = promptOf(flags);
   return terminal === undefined || accepted(await confirm(terminal, question));
 }
 
-/** Whether these are more keys than are deleted without a question. */
+/** Whether deleting these keys needs confirmation. */
 export function isMany(keys: readonly unknown[]): boolean {
   return keys.length > unaskedKeysMax;
 }

@@ -1,6 +1,6 @@
 /**
  * @module
- * How a log line looks: one JSON object a line for machines, a short form for people. Both on stderr.
+ * Formats log lines for stderr: one JSON object per line for machines, or short text for people.
  */
 
 import type { LogLine } from "../../../cluster/options/options.ts";
@@ -11,12 +11,12 @@ export type LogLevel = (typeof levels)[number];
 
 export interface LogStyle {
   readonly node: string;
-  /** The least that is written. */
+  /** The minimum level to write. */
   readonly level: LogLevel;
   readonly format: "json" | "pretty";
 }
 
-/** Anything but a level is `info`. */
+/** Defaults to `info` for unknown text. */
 export function logLevelOf(text: string | undefined): LogLevel {
   return levels.find((level) => level === text) ?? "info";
 }
@@ -33,12 +33,12 @@ export class LogPrinter {
     this.#level = style.level;
   }
 
-  /** Bound, so that it can be handed on. */
+  /** Bound, so that it can be passed as a callback. */
   readonly print = (line: LogLine): void => {
     if (levels.indexOf(line.level) >= levels.indexOf(this.#level)) this.#put(line);
   };
 
-  /** Everything is written from now on, or what was asked for at the start again; either is told whatever the level. */
+  /** Switches between `debug` and the initial level. The switch is logged at any level. */
   toggleDebug(nodeFields: LogLine["fields"] = {}): void {
     this.#level = this.#level === "debug" ? this.#style.level : "debug";
     const message = `lines of level ${this.#level} and above are written from now on`;
@@ -55,7 +55,7 @@ function renderJson(line: LogLine, node: string, time: Date): string {
   const { level, actor, message, fields } = line;
   const head = { time: time.toISOString(), level, node, actor, message };
   const others = Object.fromEntries(Object.entries(fields).filter(([name]) => !Object.hasOwn(head, name)));
-  // Its own names come first, whatever the fields are called: an object would list numbers before them.
+  // The fixed fields come first. In a merged object, numeric field names would precede them.
   const tail = JSON.stringify(others).slice(1);
   return `${JSON.stringify(head).slice(0, -1)}${tail === "}" ? "" : ","}${tail}`;
 }
@@ -71,7 +71,7 @@ function prettyValue(value: LogLine["fields"][string]): string {
   return typeof value === "string" && (value === "" || /[\s"=]/.test(value)) ? JSON.stringify(value) : String(value);
 }
 
-/** What strangers sent may stand in a line: nothing of it may end the line or reach the terminal as a command. */
+/** A line may contain untrusted input, which must not break the line or send escape sequences to the terminal. */
 function visible(text: string): string {
   return text.replace(/[\p{Cc}\u2028\u2029]/gu, (character) => {
     return `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;

@@ -1,6 +1,6 @@
 /**
  * @module
- * What all commands have in common that ask a running cluster.
+ * Shared code of the commands that talk to a running cluster.
  */
 
 import { constants } from "node:os";
@@ -25,8 +25,8 @@ import { tlsOf, tokenOf } from "./client-access.ts";
 import type { OutputFormat } from "./print.ts";
 
 /**
- * Gives the exit code of what is done with a client: its own, or 1 after a BalsaError, which is explained on stderr; of a
- * write with its outcome. Throws a UsageError for wrong usage.
+ * Runs `work` with a client, and returns its exit code. After a BalsaError, prints the error (with its outcome if
+ * `writes`) and returns 1. Throws a UsageError for invalid usage.
  */
 export async function withClient(
   flags: Flags,
@@ -35,7 +35,7 @@ export async function withClient(
   door?: LocalDoor,
 ): Promise<number> {
   const client = await openClient(flags, 2, door);
-  const waiting = `waiting for an answer of ${client.endpoints.map(({ host }) => host).join(", ")}`;
+  const waiting = `waiting for a response from ${client.endpoints.map(({ host }) => host).join(", ")}`;
   const progress = { text: waiting };
   return await withProgress(
     () => progress.text,
@@ -43,12 +43,12 @@ export async function withClient(
   );
 }
 
-/** What a terminal shows while the command takes long; nothing when it is empty. */
+/** The text that a terminal shows during a slow command. Empty text shows nothing. */
 export interface Progress {
   text: string;
 }
 
-/** For commands that run until somebody ends them: a call looks for a node for its whole time. */
+/** For commands that run until interrupted. Each call tries the endpoints until its timeout. */
 export async function withLastingClient(flags: Flags, work: (client: BalsaClient) => Promise<number>): Promise<number> {
   return await use(flags, await openClient(flags, Number.POSITIVE_INFINITY), false, work);
 }
@@ -72,8 +72,8 @@ async function use(
 }
 
 /**
- * `roundsMax`: how often a call goes through all endpoints. Whoever typed a command wants to know soon that none answers.
- * `door`: a node on this machine that is asked in place of the endpoints.
+ * `roundsMax` limits a call's passes over the endpoints, so an interactive command fails quickly if none responds.
+ * `localEndpoint` is a node on this machine that replaces the endpoints.
  */
 export async function openClient(flags: Flags, roundsMax = 2, door?: LocalDoor): Promise<BalsaClient> {
   const settings = readSettings(clientSettings, flags);
@@ -93,7 +93,7 @@ export async function openClient(flags: Flags, roundsMax = 2, door?: LocalDoor):
   }
 }
 
-/** For a command that is run: `balsa` in it asks the same cluster, and says the same of who it is. */
+/** The environment for a child command, so that `balsa` in it uses the same cluster and credentials. */
 export function clientVariables(flags: Flags): Readonly<Record<string, string>> {
   const settings = readSettings(clientSettings, flags);
   const variables = settings.chosen().flatMap(([name, value]) => {
@@ -101,12 +101,12 @@ export function clientVariables(flags: Flags): Readonly<Record<string, string>> 
     return isTyped ? [[variableOf({ name }), String(value)]] : [];
   });
   const tokenFile = settings.text("token-file");
-  // A stream is used up, so the command gets the token itself.
+  // A stream is already consumed, so the child gets the token itself.
   if (tokenFile !== undefined && isStream(tokenFile)) {
     const others = variables.filter(([name]) => name !== variableOf({ name: "token-file" }));
     return { ...Object.fromEntries(others), [tokenVariable]: tokenOf(flags, settings).token ?? "" };
   }
-  // The file that was typed comes before a token in the environment.
+  // `--token-file` takes precedence over a token in the environment.
   return { ...Object.fromEntries(variables), ...(flags["tokenFile"] === undefined ? {} : { [tokenVariable]: "" }) };
 }
 
@@ -121,12 +121,12 @@ export function complain(error: BalsaError, writes: boolean): 1 {
   return 1;
 }
 
-/** Says, after the error, what may be wrong with the endpoints. */
+/** Prints a hint for the error, if there is one. */
 export function advise(error: BalsaError, client: BalsaClient, flags: Flags): void {
   tell(adviceOn(error, client.endpoints, flags));
 }
 
-/** A line on stderr, unless there is nothing to say. */
+/** Writes a line to stderr. Does nothing for undefined. */
 export function tell(line: string | undefined): void {
   if (line !== undefined) process.stderr.write(`balsa: ${line}\n`);
 }
@@ -141,7 +141,7 @@ export function numberFlag(flags: Flags, name: string): number | undefined {
   return typeof value === "number" ? value : undefined;
 }
 
-/** Fires at Ctrl-C or SIGTERM. A later one ends the process at once, as if it had not been caught. */
+/** Aborts on Ctrl-C or SIGTERM. A second signal exits the process at once, as if it were not caught. */
 export function untilInterrupted(): AbortSignal {
   const ending = new AbortController();
   onStopSignal({
@@ -151,7 +151,7 @@ export function untilInterrupted(): AbortSignal {
   return ending.signal;
 }
 
-/** Whole, to its end. Whoever types it sees no progress. */
+/** Reads stdin to its end. Hides the progress text meanwhile, because the user may be typing. */
 export async function readStdin(what: string, progress: Progress): Promise<Uint8Array> {
   const { text } = progress;
   progress.text = "";
@@ -173,7 +173,7 @@ export function keyOf(args: readonly string[]): string {
   return key;
 }
 
-/** What is named by an argument, or else by `--start` and `--end`; undefined when neither is there. */
+/** Returns the argument's range, else that of `--start` and `--end`. Undefined if neither is given. */
 export function rangeOf<R>(named: R | undefined, flags: Flags): R | KeyRange | undefined {
   const [start, end] = [textFlag(flags, "start"), textFlag(flags, "end")];
   if (named === undefined) {

@@ -1,6 +1,6 @@
 /**
  * @module
- * How items, changes, transactions and leases are printed: `simple`, `table` or `json`.
+ * Prints items, changes, transactions and leases as `simple`, `table` or `json`.
  */
 
 import type { Change } from "../../../client/api/change.ts";
@@ -24,7 +24,10 @@ function itemJson(item: KeyHead | Item): JsonObject {
   return { ...jsonField("key", key), ...value, createRevision, modRevision, version, lease };
 }
 
-/** `simple` is a line a key, and one for its value; `json` a line an item, so that listings of any size can be printed. */
+/**
+ * `simple` prints one line for each key and one for its value. `json` prints one line per item, so listings of any size
+ * can be streamed.
+ */
 export class ItemPrinter {
   readonly #output: OutputFormat;
   readonly #values: boolean;
@@ -35,7 +38,7 @@ export class ItemPrinter {
     this.#values = values;
   }
 
-  /** False when nobody reads any more. */
+  /** Returns false once stdout is closed or has failed. */
   async print(item: KeyHead | Item): Promise<boolean> {
     if (this.#output === "json") return await writeStdout(`${JSON.stringify(itemJson(item))}\n`);
     const parts = "value" in item ? [item.key, item.value] : [item.key];
@@ -58,7 +61,10 @@ export function changeJson(change: Change): JsonObject {
   return { kind, revision, id, ...item, ...prev };
 }
 
-/** `simple` is the kind, the key and the value, a line each, what was before in front; `json` a line a change. */
+/**
+ * `simple` prints the kind, any previous key and value, the key and the value, one line each. `json` prints one line
+ * per change.
+ */
 export class ChangePrinter {
   readonly #output: OutputFormat;
   #headed = false;
@@ -67,7 +73,7 @@ export class ChangePrinter {
     this.#output = output;
   }
 
-  /** False when nobody reads any more. */
+  /** Returns false once stdout is closed or has failed. */
   async print(change: Change): Promise<boolean> {
     const { kind, key, previous, revision } = change;
     const value = kind === "put" ? [change.item.value] : [];
@@ -82,7 +88,10 @@ export class ChangePrinter {
   }
 }
 
-/** `simple` says which branch was taken, and the result of each operation on a line of JSON; `json` is the answer. */
+/**
+ * `simple` prints the branch that was taken, then each operation's result as a line of JSON. `json` prints the
+ * response.
+ */
 export function printTransaction(output: OutputFormat, answer: JsonObject): void {
   if (output === "json") return printJson(answer);
   const { succeeded, results } = answer;
@@ -103,7 +112,7 @@ function cellsOf(result: unknown): string[] {
   return [name, JSON.stringify(value)];
 }
 
-/** `simple` is the id and nothing else, so that it can be handed on. */
+/** `simple` prints only the id, for use in scripts. */
 export function printGranted(output: OutputFormat, { id, ttlMs }: GrantedLease): void {
   if (output === "simple") print(id);
   else if (output === "json") printJson({ id, ttlMs });
@@ -115,7 +124,7 @@ export function printKept(output: OutputFormat, { id, ttlMs }: GrantedLease): vo
   else print(`lease ${id} lives for ${ttlMs} ms`);
 }
 
-/** A line a lease; `json` is an array of them. */
+/** Prints one line per lease, or an array for `json`. */
 export function printLeases(output: OutputFormat, leases: readonly Lease[]): void {
   if (output === "json") {
     const keysOf = ({ keys }: Lease): unknown[] =>

@@ -1,6 +1,6 @@
 /**
  * @module
- * How the client commands print what they were answered: `simple`, `table` or `json`.
+ * Prints the responses of client commands as `simple`, `table` or `json`.
  */
 
 import { isUtf8 } from "node:buffer";
@@ -18,7 +18,7 @@ export interface NodeStatus {
   readonly status: JsonObject;
 }
 
-/** `simple` is the value's bytes and nothing else, so that they can be piped; a terminal gets a line end. */
+/** `simple` prints only the value's bytes, so they can be piped. On a terminal it adds a newline. */
 export function printValue(output: OutputFormat, key: string, found: KeyValue): void {
   if (output === "simple") {
     process.stdout.write(found.value);
@@ -44,7 +44,7 @@ export function printDeleted(output: OutputFormat, key: string, result: DeleteRe
 
 const statusColumns = ["id", "role", "term", "leader", "commitIndex", "appliedIndex", "revision", "version"] as const;
 
-/** A line a node; `json` is an array of what the nodes answered, each with the endpoint that was asked. */
+/** Prints one line per node. `json` prints an array of the responses, each with its endpoint. */
 export function printStatus(output: OutputFormat, answers: readonly NodeStatus[]): void {
   if (output === "json") {
     printJson(answers.map(({ endpoint, status }) => ({ endpoint: baseOf(endpoint), ...status })));
@@ -62,7 +62,7 @@ export function printStatus(output: OutputFormat, answers: readonly NodeStatus[]
 
 const memberColumns = ["id", "role", "leader", "healthy", "matchIndex", "httpAddr", "raftAddr"] as const;
 
-/** A line a member; `json` is an array of them. */
+/** Prints one line per member, or an array for `json`. */
 export function printMembers(output: OutputFormat, members: readonly ListedMember[]): void {
   if (output === "json") return printJson(members);
   const rows = members.map((member) => memberColumns.map((column) => String(member[column] ?? "-")));
@@ -70,7 +70,7 @@ export function printMembers(output: OutputFormat, members: readonly ListedMembe
   for (const row of rows) print(row.map((cell, at) => (at === 0 ? cell : `${memberColumns[at]}=${cell}`)).join(" "));
 }
 
-/** A line each; `json` is an array of them as they are. */
+/** Prints one line per row, or the unformatted rows as an array for `json`. */
 export function printRows<Row>(
   output: OutputFormat,
   rows: readonly Row[],
@@ -89,7 +89,7 @@ export function printRows<Row>(
       );
 }
 
-/** What became of a member. */
+/** Prints a member after a change. */
 export function printMember(output: OutputFormat, member: Member): void {
   const { id, role, httpAddr, raftAddr } = member;
   if (output === "json") printJson(member);
@@ -97,7 +97,7 @@ export function printMember(output: OutputFormat, member: Member): void {
   else print("OK");
 }
 
-/** That something is done, and to what. */
+/** Confirms an operation. `table` and `json` also print its subject. */
 export function printDone(output: OutputFormat, what: Readonly<Record<string, string>>): void {
   if (output === "simple") print("OK");
   else if (output === "json") printJson(what);
@@ -112,7 +112,7 @@ function cellOf(column: (typeof statusColumns)[number], value: unknown): string 
   return typeof value === "string" || typeof value === "number" ? String(value) : "-";
 }
 
-/** Columns as wide as their widest cell; control characters are escaped, so that a value cannot draw its own. */
+/** Pads each column to its widest cell. Control characters are escaped, so a value cannot forge rows. */
 export function printTable(head: readonly string[], rows: readonly (readonly string[])[]): void {
   const lines = [head, ...rows].map((row) => row.map(visible));
   const widths = head.map((_, column) => Math.max(...lines.map((line) => line[column]?.length ?? 0)));
@@ -131,7 +131,7 @@ function visible(cell: string): string {
   return cell.replace(/\p{Cc}/gu, (character) => JSON.stringify(character).slice(1, -1));
 }
 
-/** On one line, whatever the bytes are. */
+/** Formats any bytes as a single line. */
 export function cellOfBytes(bytes: Uint8Array): string {
   return visible(isUtf8(bytes) ? textOf(bytes) : `base64:${base64Of(bytes)}`);
 }
@@ -146,7 +146,7 @@ export function print(line: string): void {
 
 // Quoting for commands that are printed to be pasted into a shell.
 
-/** As it is where every shell takes it for one word, else in quotes. */
+/** Adds quotes unless every shell reads the text as one word. */
 export function shellWord(text: string): string {
   return /^[\w%+,./:=@-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }

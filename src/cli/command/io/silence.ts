@@ -1,6 +1,6 @@
 /**
  * @module
- * Says when no node answers a command that runs for long, and when one does again.
+ * Reports when a long-running command loses contact with all nodes, and when it regains contact.
  */
 
 import { sleep } from "../../../base/async/timer.ts";
@@ -12,8 +12,8 @@ const askSilentEveryMs = 1_000;
 const answerMsMax = 3_000;
 
 /**
- * Says when no node answers, until `signal` fires. A watch and a waiting lock look for a node silently. So this asks the
- * endpoints too, one after the other, until one answers.
+ * Reports outages until `signal` aborts. A watch and a waiting lock retry silently, so this probes the endpoints
+ * separately, in order, until one responds.
  */
 export async function reportSilence(client: BalsaClient, signal: AbortSignal): Promise<void> {
   let silent = false;
@@ -21,14 +21,14 @@ export async function reportSilence(client: BalsaClient, signal: AbortSignal): P
     const reasons = await reasonsOfSilence(client, signal);
     if (signal.aborted) return;
     if (reasons !== undefined && !silent) {
-      process.stderr.write(`balsa: no node answers (${reasons.join("; ")}); trying until one does, or Ctrl-C\n`);
-    } else if (reasons === undefined && silent) process.stderr.write("balsa: a node answers again\n");
+      process.stderr.write(`balsa: no node responds (${reasons.join("; ")}); trying until one does, or Ctrl-C\n`);
+    } else if (reasons === undefined && silent) process.stderr.write("balsa: a node responds again\n");
     silent = reasons !== undefined;
     await sleep(silent ? askSilentEveryMs : askEveryMs, signal, { background: true });
   }
 }
 
-/** Undefined as soon as one answers, whatever it says. */
+/** Returns each endpoint's error, or undefined as soon as one sends any response. */
 async function reasonsOfSilence(client: BalsaClient, signal: AbortSignal): Promise<readonly string[] | undefined> {
   const reasons: string[] = [];
   for (const endpoint of client.endpoints) {

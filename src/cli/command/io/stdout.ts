@@ -1,13 +1,13 @@
 /**
  * @module
- * What happens when stdout cannot be written: one line on stderr and exit code 1, unless its reader has left.
+ * Handles write errors on stdout: one line on stderr and exit code 1, unless the reader has closed the pipe.
  */
 
 import { fstatSync, writeFileSync } from "node:fs";
 
 let hasFailed = false;
 
-/** A reader that left (`balsa keys | head`) or a closed terminal is no error. */
+/** A closed pipe (`balsa keys | head`) or a closed terminal is not an error. */
 export function reportOutputErrors(): void {
   const { stdout, stderr } = process;
   stderr.on("error", () => undefined); // There is nowhere left to report it.
@@ -48,10 +48,10 @@ export async function writeStdout(chunk: Uint8Array | string): Promise<boolean> 
   return await new Promise((resolve) => process.stdout.write(chunk, (error) => resolve(!error)));
 }
 
-/** Ends a command whose stdout has failed. The cause is printed for it. */
+/** Aborts a command whose stdout has failed. The cause is printed separately. */
 export class StdoutFailure extends Error {}
 
-/** For output that is useless unless it is complete: a reader that left is an error too. Throws a StdoutFailure. */
+/** For output that is useless unless complete, so a closed pipe is an error too. Throws a StdoutFailure. */
 export async function writeStdoutOrFail(chunk: Uint8Array): Promise<void> {
   const error = await new Promise<Error | null | undefined>((resolve) => process.stdout.write(chunk, resolve));
   if (!error) return;

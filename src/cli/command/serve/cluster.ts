@@ -1,6 +1,6 @@
 /**
  * @module
- * `balsa cluster`: reads its settings and hands over to the launcher.
+ * `balsa cluster`: reads its settings and runs the launcher.
  */
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -30,7 +30,8 @@ export async function cluster(flags: Flags): Promise<number> {
     throw new UsageError(`--http-port ${httpPort} and --raft-port ${raftPort} are less than ${nodes} apart`);
   }
   const log = logOf(settings.text("log-format"));
-  // The nodes get environment and config file as they are. With one certificate for clients, all of them have TLS.
+  // The nodes inherit the environment and the config file, so one certificate for the client port enables TLS on all of
+  // them.
   const { tls, peerTls } = tlsOptionsOf(readSettings(tlsSettings, flags), () => undefined);
   const sources = [tls, peerTls].flatMap((files) => [files?.cert, files?.key, files?.ca]);
   if (sources.some((source) => typeof source === "object"))
@@ -41,7 +42,7 @@ export async function cluster(flags: Flags): Promise<number> {
     nodes,
     httpPort,
     raftPort,
-    // A ~ that is left names an existing directory. A node whose subdirectory is new must not expand it.
+    // A remaining ~ names an existing directory. A node whose subdirectory is new must not expand it.
     data: data.startsWith("~") ? resolve(data) : data,
     leaseReads: settings.switch("lease-reads"),
     logLevel: settings.text("log-level") ?? "info",
@@ -63,14 +64,14 @@ function configForNodes(path: string | undefined): string | undefined {
   return copy;
 }
 
-/** Lines that are asked for as JSON are JSON whole; left to itself, each has the name of its node in front. */
+/** With an explicit `json` format, each line is pure JSON. Otherwise each line is prefixed with its node's name. */
 function logOf(format: string | undefined): LauncherLog {
   const write = (text: string): void => void process.stderr.write(text);
   if (format === "json") return new JsonLog(write);
   return new PrefixedLog(write, process.stderr.isTTY === true && process.env["NO_COLOR"] === undefined);
 }
 
-/** Why it cannot start is a line of the log, too. */
+/** Reports a StartError through the log, in the log's format. */
 async function launchOrExplain(options: LaunchOptions): Promise<number> {
   try {
     return await launch(options);

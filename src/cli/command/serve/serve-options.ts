@@ -1,6 +1,6 @@
 /**
  * @module
- * What `balsa serve` makes of its settings, and what it refuses before anything is started.
+ * Validates the settings of `balsa serve`, and converts them to node options.
  */
 
 import { readdirSync } from "node:fs";
@@ -18,7 +18,7 @@ import type { Setting } from "../args/setting.ts";
 import { serveSettings } from "../args/settings.ts";
 import { tlsOptionsOf } from "../args/tls-flags.ts";
 
-/** The node's options, complete. Throws a UsageError that says what to mend. */
+/** Returns the node's complete options. Throws a UsageError that says what to fix. */
 export function nodeOptionsOf(settings: Settings, log: (line: LogLine) => void): NodeOptions {
   const id = requiredId(settings);
   const data = settings.requiredText(settingNamed("data"));
@@ -86,7 +86,7 @@ function addressOf(settings: Settings, name: string): string | undefined {
   throw new UsageError(`--${name}: ${JSON.stringify(text)} is not host:port (as 127.0.0.1:8091 or [::1]:8091)`);
 }
 
-/** `isAllowed`: also outside loopback. */
+/** `allowsNonLoopback` permits an address outside loopback. */
 function listenAddressOf(settings: Settings, name: "http" | "raft", isAllowed: boolean): string {
   const text = addressOf(settings, name);
   const address = text === undefined ? null : parseAddress(text);
@@ -99,7 +99,7 @@ function listenAddressOf(settings: Settings, name: "http" | "raft", isAllowed: b
   );
 }
 
-/** What others are told must be something that they can dial. */
+/** The advertised address must be dialable, so it cannot be a wildcard. */
 function requireReachable(name: "http" | "raft", listen: string, advertised: string | undefined): void {
   const told = parseAddress(advertised ?? listen);
   if (told === null || !isUnspecified(told.host)) return;
@@ -110,7 +110,7 @@ function requireReachable(name: "http" | "raft", listen: string, advertised: str
   );
 }
 
-/** Port 0 is another one each time. */
+/** Port 0 never conflicts, because each listener gets its own free port. */
 function requireApart(flags: string, a: string, b: string): void {
   const [one, other] = [parseAddress(a), parseAddress(b)];
   if (one === null || other === null || one.port === 0) return;
@@ -133,7 +133,7 @@ function beginOf(settings: Settings, data: string): Begin {
   );
 }
 
-/** With its path prefix and without a final slash, so that routes can be appended. */
+/** Keeps the path prefix and drops a trailing slash, so that routes can be appended. */
 function urlOf(flag: string, text: string): string {
   const url = URL.canParse(text) ? new URL(text) : undefined;
   if (url?.protocol !== "http:" && url?.protocol !== "https:")
@@ -151,7 +151,7 @@ function folderOf(text: string): string {
   throw new UsageError(`--cache-origin: ${JSON.stringify(text)} is not a URL that ends in /, as http://host/images/`);
 }
 
-/** Whether the directory does not exist or holds nothing; one that cannot be read is left to the node to explain. */
+/** Whether the directory is missing or empty. If it is unreadable, the node reports that later. */
 function isFresh(directory: string): boolean {
   try {
     return readdirSync(directory).length === 0;
@@ -170,7 +170,7 @@ function backupsOf(settings: Settings): Pick<NodeOptions, "backups"> {
   if (directory === undefined) return {};
   const [everyMs, keep] = [settings.count("backup-every"), settings.count("backup-keep")];
   if (everyMs < backupEveryMsMin) throw new UsageError("--backup-every takes a time of at least 1s");
-  if (keep < 1) throw new UsageError("--backup-keep: 0 would keep no backup; say at least 1");
+  if (keep < 1) throw new UsageError("--backup-keep: 0 would keep no backup; use at least 1");
   return { backups: { directory, everyMs, keep, ...(settings.switch("backup-tokens") ? { tokens: true } : {}) } };
 }
 

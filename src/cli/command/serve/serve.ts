@@ -1,6 +1,6 @@
 /**
  * @module
- * `balsa serve`: one node in the foreground, from its settings to its exit code.
+ * `balsa serve`: runs one node in the foreground.
  */
 
 import { accessSync, constants, existsSync, mkdirSync, rmdirSync, statSync } from "node:fs";
@@ -23,13 +23,16 @@ import { tokenOf } from "../io/client-access.ts";
 import { type LogLevel, LogPrinter, type LogStyle, logLevelOf } from "../io/log-line.ts";
 import { nodeOptionsOf } from "./serve-options.ts";
 
-/** After a signal the process has this time to end in order, and its threads have the next one to end at all: below 10 s. */
+/**
+ * The time for a graceful shutdown after a signal. With `threadsMsMax` for the threads to exit, the total is under 10
+ * s.
+ */
 const closeMsMax = 9_100;
 const threadsMsMax = 400;
-/** They take milliseconds, and more when the machine is busy. */
+/** The wait for threads after a second signal. They need milliseconds, or more on a busy machine. */
 const threadsAtOnceMsMax = 2_000;
 
-/** Never returns: what is still open (threads, sockets) ends with the process. */
+/** Never returns: it exits the process, which closes any remaining threads and sockets. */
 export async function serve(flags: Flags): Promise<never> {
   const settings = readSettings(serveSettings, flags);
   const printer = new LogPrinter(logStyleOf(settings), (text) => process.stderr.write(text));
@@ -38,11 +41,11 @@ export async function serve(flags: Flags): Promise<never> {
   let started: BalsaNode | null = null;
   const nodeFields = (): LogLine["fields"] => (started === null ? {} : standingFields(started.standing));
   process.on("SIGUSR2", () => printer.toggleDebug(nodeFields()));
-  // The node's code is loaded while the directory and the ports are looked at.
+  // Loads the node's code while the directory and the ports are checked.
   const module = import("../../../cluster/start-node.ts");
   module.catch(() => undefined);
   const say = sayingOf(options, nodeFields);
-  // Loaded now: a disk that hangs later gives no code.
+  // Loaded now, because a disk that hangs later could not supply the module.
   const ends = import("../../../cluster/host/process.ts");
   const end: End = async (code, withinMs = threadsMsMax) => (await ends).endProcess(code, withinMs);
   const stop = onStopRequest(say, end);
@@ -82,7 +85,7 @@ export async function serve(flags: Flags): Promise<never> {
   }
 }
 
-/** A start that is refused leaves no directory behind that it made and that is still empty. */
+/** A failed start removes the directories that it created, if they are still empty. */
 async function start(
   options: NodeOptions,
   tokenFile: string | undefined,
@@ -99,7 +102,7 @@ async function start(
   }
 }
 
-/** Writes a line of this process itself, not of an actor. */
+/** Logs a line from the main thread. */
 type Say = (level: LogLevel, message: string, fields?: LogLine["fields"]) => void;
 
 function sayingOf({ log }: NodeOptions, nodeFields: () => LogLine["fields"]): Say {
@@ -107,7 +110,7 @@ function sayingOf({ log }: NodeOptions, nodeFields: () => LogLine["fields"]): Sa
     log({ level, actor: "main", message, fields: { ...nodeFields(), ...fields } });
 }
 
-/** What a reader of the log needs first, and for whoever wants to know, where each setting stands. */
+/** Logs the node's addresses and directory, and each setting at level `debug`. */
 function tellStart(settings: Settings, { id, data, http, raft }: NodeOptions, say: Say): void {
   say("info", `node ${id} has started: clients at ${http}, nodes at ${raft}, data in ${data}`, { pid: process.pid });
   for (const [name, value] of settings.chosen()) say("debug", `setting ${name} is ${String(value)}`);
@@ -122,10 +125,13 @@ function logStyleOf(settings: Settings): LogStyle {
   };
 }
 
-/** Why a node is to start again: its disk was full, or it has lost data. */
+/** Why a node must restart: its disk was full, or it has lost data. */
 type Again = "full" | "lost";
 
-/** Says `ready` once it is, waits for a signal or the node's end, and gives the exit code. */
+/**
+ * Prints `ready` once the node is ready, then waits for a signal or for the node to stop. Returns the exit code or a
+ * reason to restart.
+ */
 async function outcomeOf(node: BalsaNode, stopRequested: Promise<string>, say: Say): Promise<number | Again> {
   const failed = (message: string): number => {
     say("error", message);
@@ -142,7 +148,7 @@ async function outcomeOf(node: BalsaNode, stopRequested: Promise<string>, say: S
         return "full";
       }
       if (isLoss(cause)) {
-        say("error", `the node ended, because it has lost data, and starts again to be refilled: ${messageOf(cause)}`);
+        say("error", `the node ended, because it has lost data, and starts again to be resynced: ${messageOf(cause)}`);
         return "lost";
       }
       if (cause instanceof LostFounderError) {
@@ -157,14 +163,14 @@ async function outcomeOf(node: BalsaNode, stopRequested: Promise<string>, say: S
       process.stdout.write(`ready id=${node.id} http=${node.httpUrl} raft=${node.raftAddr}\n`);
       say("info", "ready");
     },
-    () => undefined, // It ended before: `closed` says why.
+    () => undefined, // The node stopped first. `closed` reports the cause.
   );
   const asked = stopRequested.then((why) => ({ why }));
   const end = await Promise.race([ended, asked]);
   if (typeof end !== "object") return end;
   const { why } = end;
   void ready;
-  say("info", `${why}: handing over leadership, finishing what runs, then closing`);
+  say("info", `${why}: handing over leadership, finishing requests in flight, then closing`);
   return await node.close().then(
     () => {
       say("info", "closed in order");
@@ -175,15 +181,15 @@ async function outcomeOf(node: BalsaNode, stopRequested: Promise<string>, say: S
 }
 
 interface StopSwitch {
-  /** Resolves with the name of what asked. */
+  /** Resolves with the name of the signal or event that requested the stop. */
   readonly requested: Promise<string>;
   readonly request: (why: string) => void;
 }
 
-/** Ends the process. */
+/** Exits the process. */
 type End = (code: number, threadsMsMax?: number) => Promise<never>;
 
-/** The first signal asks for an orderly end, which has its time; a later one ends the process at once. */
+/** The first signal starts a graceful shutdown with a deadline. A second one exits at once. */
 function onStopRequest(say: Say, end: End): StopSwitch {
   let request: (why: string) => void = () => undefined;
   const requested = new Promise<string>((resolve) => {
@@ -210,8 +216,8 @@ function onStopRequest(say: Say, end: End): StopSwitch {
 }
 
 /**
- * What a parent process may say over Node's IPC channel, when the environment allows it: `BALSA_PARENT=ipc` ends
- * the node with its parent, `BALSA_FAULTS=ipc` lets experiments stall an actor. Nothing of it is on the network.
+ * Handles a parent process's IPC channel, if the environment enables it. `BALSA_PARENT=ipc` stops the node when its
+ * parent exits. `BALSA_FAULTS=ipc` lets tests stall an actor. Neither is reachable over the network.
  */
 function obeyParent(
   stallActor: (...how: Parameters<BalsaNode["stall"]>) => void,
@@ -245,7 +251,7 @@ function isStallable(actor: unknown): actor is Stall["actor"] {
   return actor === "ingress" || actor === "raft" || actor === "log" || actor === "store";
 }
 
-/** Gives the directories that had to be made, the outermost first. */
+/** Returns the directories that it created, outermost first. */
 function requireWritable(directory: NodeOptions["data"]): readonly string[] {
   const made: string[] = [];
   try {
@@ -259,7 +265,7 @@ function requireWritable(directory: NodeOptions["data"]): readonly string[] {
   }
 }
 
-/** Level by level: where a level cannot be made (below /proc), Node's own recursive form spins for ever. */
+/** Creates one level at a time. Node's recursive `mkdir` loops forever if a level cannot be created, as below /proc. */
 function makeDirectory(path: string, made: string[]): void {
   if (existsSync(path)) return;
   makeDirectory(dirname(path), made);
@@ -267,13 +273,13 @@ function makeDirectory(path: string, made: string[]): void {
   made.push(path);
 }
 
-/** From the innermost outwards, as far as they are empty. */
+/** Removes directories from the innermost outwards, while they are empty. */
 function removeEmpty(directories: readonly string[]): void {
   for (const directory of [...directories].reverse()) {
     try {
       rmdirSync(directory);
     } catch {
-      return; // Something is in it by now, or it is gone: why the start was refused is all there is to say.
+      return; // It is not empty or already gone. Only the startup error matters.
     }
   }
 }
@@ -281,11 +287,14 @@ function removeEmpty(directories: readonly string[]): void {
 const whyNotFree: Readonly<Record<string, string>> = {
   EADDRINUSE: "is in use: another process listens there",
   EADDRNOTAVAIL: "is no address of this machine: listen on one that is, and tell others another with --advertise-…",
-  EACCES: "is not allowed: ports below 1024 need rights that this user lacks",
+  EACCES: "is not allowed: ports below 1024 need privileges that this user lacks",
   ENOTFOUND: "has a name that cannot be resolved",
 };
 
-/** Asks before anything is started, so that the answer names the flag; the listener itself still refuses a late comer. */
+/**
+ * Probes the port before startup, so that the error names the flag. If the port is taken afterwards, the real listener
+ * fails.
+ */
 async function requireFree(flag: string, text: string): Promise<void> {
   const address = parseAddress(text);
   if (address === null || address.port === 0) return;
@@ -302,7 +311,7 @@ async function requireFree(flag: string, text: string): Promise<void> {
   });
 }
 
-/** What nobody expected goes into the log with its stack; the operator gets one line all the same. */
+/** Logs an unexpected error with its stack, and wraps it in a one-line StartError. */
 function startErrorOf(cause: unknown, { log }: NodeOptions): StartError {
   if (cause instanceof StartError) return cause;
   const stack = isError(cause) ? (cause.stack ?? "") : "";

@@ -1,6 +1,6 @@
 /**
  * @module
- * `GET /snapshot`: all keys and leases as of one revision, as a file to keep, while writes go on.
+ * `GET /snapshot`: streams a backup of all keys and leases at one revision, while writes continue.
  */
 
 import type { BackupReader } from "../../service/maintenance.ts";
@@ -11,7 +11,7 @@ import { levelParameters, parseFlag, parseLevel, parseQuery } from "../exchange/
 import { sendStream } from "../exchange/response-stream.ts";
 
 const backupParameters: readonly string[] = [...levelParameters, "tokens"];
-/** A client that is slower than this gets no whole backup. */
+/** A backup that takes longer than this, because its client is slow, is aborted. */
 const backupMsMax = 2 * 60 * 60 * 1000;
 
 export function getBackup({ service }: Context, call: ExchangeCall, { query }: Target): void {

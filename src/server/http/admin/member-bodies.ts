@@ -30,7 +30,9 @@ export function parseUpdate(body: Uint8Array): Omit<Extract<MemberChange, { kind
   return { httpAddr, raftAddr, incarnation: incarnationIn(fields) };
 }
 
-/** The body of `POST /remove` (`id`) and of `POST /cluster/transfer` (`to`). Throws MEMBER_NOT_FOUND for what is no id. */
+/**
+ * The body of `POST /remove` (`id`) and of `POST /cluster/transfer` (`to`). Throws MEMBER_NOT_FOUND for a malformed id.
+ */
 export function parseMemberId(body: Uint8Array, field: "id" | "to"): string {
   const id = parseFields(body, [field]).get(field);
   if (id === undefined) throw bad(`the field ${field} is missing`);

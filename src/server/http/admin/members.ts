@@ -1,6 +1,6 @@
 /**
  * @module
- * Requests about members: who there is, and changes.
+ * Membership requests: listing and changing members, and transferring leadership.
  */
 
 import type { MemberEdit } from "../../../actors/ingress/request.ts";
@@ -102,7 +102,7 @@ function describeForAudit(exchange: Exchange, change: MemberEdit): void {
   }
 }
 
-/** Percent-decoded once. What no member can be called is not found. */
+/** Percent-decodes the id once. Throws MEMBER_NOT_FOUND for a malformed id. */
 function decodeMemberId(id: string): string {
   let decoded: string;
   try {

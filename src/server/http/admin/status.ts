@@ -1,6 +1,6 @@
 /**
  * @module
- * Requests about this node alone: is it ready, how does it stand, what does it count.
+ * Requests about this node alone: liveness, readiness, status and metrics.
  */
 
 import { hangDetail } from "../../status/status.ts";
@@ -9,7 +9,7 @@ import type { Exchange } from "../exchange/exchange.ts";
 import { validateTimeout } from "../exchange/header.ts";
 import { parseFlag, parseQuery } from "../exchange/query.ts";
 
-/** 200 when every check holds, else 503 that says which do not; all of them with `verbose`. */
+/** Responds 200 if every check passes, and otherwise 503 with the failing checks. `verbose` lists all checks. */
 export function getReadiness({ service }: Context, exchange: Exchange, query: string): void {
   exchange.kind = "observe";
   const isVerbose = parseFlag(parseQuery(query, ["verbose"]), "verbose");

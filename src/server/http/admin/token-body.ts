@@ -10,17 +10,17 @@ import { containsSecret } from "../../service/auth/secret.ts";
 
 export interface TokenAsk {
   readonly name: string;
-  /** Undefined: the token has no end. */
+  /** Undefined if the token never expires. */
   readonly ttlMs: number | undefined;
   readonly rights: Rights;
 }
 
-/** Of both kinds; so many fit into the document of a token. */
+/** Limits for read and write prefixes together, so that a token fits into its metadata item. */
 const prefixesMax = 64;
 const prefixBytesMax = 8 * 1024;
 const nameForm = /^[^\p{C}]{1,128}$/u;
 
-/** Text that a line of a log can show. */
+/** Whether the name is safe to print in a log line. */
 export function isTokenName(name: string): boolean {
   return nameForm.test(name);
 }
@@ -41,7 +41,7 @@ export function parseToken(body: Uint8Array, keyBytesMax: number): TokenAsk {
   return { name, ttlMs: fields.ttl("ttl"), rights };
 }
 
-/** As texts, or as `{"prefixBase64"}`. */
+/** Each prefix is a string, or `{"prefixBase64"}`. */
 function prefixesIn(fields: Fields, name: string, keyBytesMax: number): readonly Uint8Array[] {
   return fields.list(name).map((each) => {
     const what = `a prefix in ${name}`;

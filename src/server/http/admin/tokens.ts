@@ -1,6 +1,6 @@
 /**
  * @module
- * `/token`: tokens are made, listed and revoked. A secret is said once, to who makes the token, and stored nowhere.
+ * `/token`: creates, lists and revokes tokens. A secret is returned once, to the token's creator, and never stored.
  */
 
 import type { LogFields } from "../../../actors/runtime/context.ts";
@@ -14,7 +14,7 @@ import { conditionFields, refuseFields } from "../exchange/header.ts";
 import { parseQuery } from "../exchange/query.ts";
 import { isTokenName, parseToken } from "./token-body.ts";
 
-/** A repeat could not be answered with the first secret, which nobody has kept. */
+/** Idempotency is unsupported: a retry could not return the first secret, which is not stored. */
 const refusedFields: readonly string[] = [...conditionFields, "idempotency-key", "balsa-session"];
 
 export function createToken(context: Context, call: ExchangeCall, { query }: Target): void {
@@ -76,7 +76,7 @@ function shownPrefix(prefix: Uint8Array): unknown {
   return named["prefix"] ?? named;
 }
 
-/** Percent-decoded once. What no token can be called is not found. */
+/** Percent-decodes the name once. Throws TOKEN_NOT_FOUND for a malformed name. */
 function nameIn(id: string): string {
   try {
     const name = decodeURIComponent(id);

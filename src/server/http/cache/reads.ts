@@ -1,6 +1,6 @@
 /**
  * @module
- * `/_geecache/<group>/<key>`: a value through the cache, and a key that all nodes are to forget.
+ * `/_geecache/<group>/<key>`: GET reads a value through the cache, and DELETE invalidates it on all nodes.
  */
 
 import type { CacheAnswer } from "../../cache/group.ts";
@@ -38,8 +38,7 @@ function answerValue(exchange: Exchange, isPeer: boolean, { value, revision, fre
     const headers = ["Cache-Control", "no-cache", ...revisionField(revision), ...fresh];
     return exchange.refuse("KEY_NOT_FOUND", "the source of the group has no such key", headers);
   }
-  // A list in one piece, since most answers are made here.
-  // biome-ignore format: a name and its value a line
+  // Built as one array literal, since this is the hot path.
   const headers = [
     "Content-Type", metadata?.contentType ?? defaultContentType,
     "Content-Length", String(value.length),
@@ -52,7 +51,7 @@ function answerValue(exchange: Exchange, isPeer: boolean, { value, revision, fre
   exchange.sendWhole(200, headers, value);
 }
 
-/** Of the store; other sources have none. */
+/** Only groups over the store have a revision. */
 function revisionField(revision: number): readonly string[] {
   return revision > 0 ? ["Balsa-Revision", String(revision)] : [];
 }

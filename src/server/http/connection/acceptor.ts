@@ -1,7 +1,7 @@
 /**
  * @module
- * From an accepted connection to one on which HTTP is spoken, where a port takes TLS: the first byte tells which it is, and
- * the handshake comes before the first request.
+ * Accepts connections on a port with TLS. The first byte shows whether a connection is TLS or plain, and the handshake
+ * precedes the first request.
  */
 
 import { constants } from "node:crypto";
@@ -20,7 +20,7 @@ import { takeConnections } from "./speak-http.ts";
 export interface AcceptorOptions {
   readonly tls: Exclude<PortTls, { readonly mode: "off" }>;
   readonly peerAuthorities: string;
-  /** For the first byte and the handshake together. */
+  /** The timeout for the first byte and the handshake together. */
   readonly timeoutMs: number;
 }
 
@@ -28,12 +28,12 @@ export interface AcceptorOptions {
 export interface ConnectionTable {
   /** Called with each connection that is accepted. */
   enter(socket: Socket): Connection;
-  /** TLS has begun on `before`: its connection is `after` from now on. */
+  /** Replaces the socket `before` with its TLS socket `after`. */
   replace(before: Socket, after: Socket): void;
   warn(message: string, fields: { readonly client: string }): void;
 }
 
-/** Handshakes that fail are told this often: anybody can make them fail. */
+/** Failed handshakes are logged at most this often, since any client can cause them. */
 const warningMs = 10_000;
 
 export class Acceptor {
@@ -56,7 +56,7 @@ export class Acceptor {
     server.on("connection", (socket) => this.#admit(socket));
   }
 
-  /** Of connections from now on. */
+  /** Applies to new connections. */
   setCredentials(credentials: Credentials): void {
     this.#credentials = credentials;
     this.#secure.setOptions(this.#tlsOptions());
@@ -67,7 +67,7 @@ export class Acceptor {
     this.#secure.setOptions(this.#tlsOptions());
   }
 
-  /** Handshakes that end from now on were ended by this node. */
+  /** Stops logging failed handshakes: from now on, this node aborts them itself. */
   close(): void {
     this.#isClosing = true;
   }
@@ -77,9 +77,9 @@ export class Acceptor {
     const timer = setTimeout(() => this.#onTimeout(connection, socket), this.#options.timeoutMs).unref();
     const settle = (): void => clearTimeout(timer);
     socket.once("close", settle);
-    // It closes by itself then.
+    // The socket closes itself after an error.
     socket.on("error", () => undefined);
-    // Only who has asked for something may close a half and read on. What has TLS takes this over.
+    // A client may half-close only after it has sent a request. A TLS socket inherits this setting.
     socket.allowHalfOpen = false;
     onFirstByte(socket, (isTls) => {
       if (isTls) {
@@ -95,7 +95,7 @@ export class Acceptor {
       }
       settle();
       if (this.#options.tls.mode === "required") {
-        refusePlain(connection, socket, "BAD_REQUEST", "this port takes TLS only: ask for https:// instead of http://");
+        refusePlain(connection, socket, "BAD_REQUEST", "this port accepts only TLS: use https:// instead of http://");
         return;
       }
       socket.allowHalfOpen = true;
@@ -117,7 +117,7 @@ export class Acceptor {
     this.#connections.warn(`a TLS handshake with ${client} failed: ${handshakeFaultOf(error)}`, { client });
   }
 
-  /** Clients are asked for a certificate only where one could be accepted: browsers ask their users for one then. */
+  /** Requests a client certificate only if one could be accepted, because browsers then prompt their users. */
   #tlsOptions(): TlsOptions {
     const { cert, key, ca = "" } = this.#credentials;
     const authorities = ca + this.#peerAuthorities;
@@ -137,6 +137,6 @@ export class Acceptor {
 function refusePlain(connection: Connection, socket: Socket, code: ErrorCode, detail: string): void {
   connection.open(socket);
   connection.refuse(code, detail);
-  // What is left unread would make the client lose the answer.
+  // Unread input would reset the connection, and the client would lose the response.
   socket.resume();
 }

@@ -1,9 +1,9 @@
 /**
  * @module
- * One client connection: which of its requests are owed an answer, and how it ends when it can no longer be parsed.
+ * One client connection: its pending requests, and how it closes after a parse error.
  *
- * A request that has been submitted may have its effect, so nothing may be said in its place: what cannot be
- * parsed behind it is answered only after it.
+ * A submitted request may take effect, so no error may replace its response. A later parse error is reported only after
+ * that response.
  */
 
 import type { Socket } from "node:net";
@@ -12,10 +12,10 @@ import type { Exchange } from "../exchange/exchange.ts";
 import { type HttpRequest, type HttpResponse, isStreamed } from "../exchange/message.ts";
 import { rawProblem } from "../exchange/problem.ts";
 
-/** So long the client has to read a last answer before the connection is cut. */
+/** How long the client has to read the last response before the connection is destroyed. */
 const lingerMs = 1000;
 
-/** A request that has come, and where its answer goes. */
+/** An incoming request and its response object. */
 export interface Arrival {
   readonly request: HttpRequest;
   readonly response: HttpResponse;
@@ -24,27 +24,32 @@ export interface Arrival {
 }
 
 export interface ConnectionOptions {
-  /** Answers that may wait behind an earlier one; at least 1. */
+  /** Maximum responses that wait behind an earlier one; at least 1. */
   readonly pipelinedMax: number;
-  /** Given each request that was postponed, in order, when its turn has come. */
+  /** Called with each postponed request, in order, once it may start. */
   readonly onTurn: (arrival: Arrival) => void;
 }
 
 export class Connection {
-  /** Whether a request has come. */
+  /** Whether a request has arrived. */
   hasAsked = false;
   readonly #pipelinedMax: number;
   readonly #onTurn: (arrival: Arrival) => void;
   #socket: Socket;
-  /** Whether HTTP is spoken. */
+  /** Whether the connection is ready for HTTP. */
   #isOpen = false;
-  /** Mostly one. An array, since the tables that a Set leaves behind would keep what was in them (see `ById`). */
+  /**
+   * The pending requests, usually one. An array, since a Set's discarded tables would retain their contents (see
+   * `IdMap`).
+   */
   readonly #open: Exchange[] = [];
-  /** Requests whose answers wait behind an earlier one. */
+  /** The number of requests whose responses wait behind an earlier one. */
   #pipelined = 0;
-  /** Requests that wait until fewer are pipelined. The socket is not read meanwhile, so one piece of it bounds them. */
+  /**
+   * Requests that wait until fewer are pipelined. The socket is paused meanwhile, so one chunk of input bounds them.
+   */
   readonly #postponed: Arrival[] = [];
-  /** The one whose body they wait for, if any. */
+  /** The request whose body the postponed requests wait for, if any. */
   #awaited: Exchange | undefined;
   #isGuarded = false;
   #ending = false;
@@ -59,24 +64,24 @@ export class Connection {
     this.#onTurn = onTurn;
   }
 
-  /** On which HTTP is or will be spoken. */
+  /** The socket that carries, or will carry, HTTP. */
   get socket(): Socket {
     return this.#socket;
   }
 
-  /** HTTP is spoken from now on: over `socket`, which is another one when TLS has begun. */
+  /** Marks the connection ready for HTTP over `socket`, which is a new one after a TLS handshake. */
   open(socket: Socket): void {
     this.#socket = socket;
     this.#isOpen = true;
     this.#movedAtMs = performance.now();
   }
 
-  /** Whether HTTP could be spoken, and the client has not said a word. */
+  /** Whether the connection is ready for HTTP, and the client has sent nothing. */
   get isMute(): boolean {
     return this.#isOpen && this.#socket.bytesRead === 0;
   }
 
-  /** Milliseconds since bytes were last seen to have moved. */
+  /** Milliseconds since traffic was last observed. */
   silentMs(nowMs: number): number {
     const moved = this.#socket.bytesRead + this.#socket.bytesWritten - this.#socket.writableLength;
     if (moved !== this.#bytesMoved) {
@@ -86,27 +91,27 @@ export class Connection {
     return nowMs - this.#movedAtMs;
   }
 
-  /** Whether a request waits for its answer. */
+  /** Whether a request waits for its response. */
   get isBusy(): boolean {
     return this.#open.length > 0;
   }
 
-  /** Whether nothing that comes after is heard. */
+  /** Whether further requests are ignored. */
   get isEnding(): boolean {
     return this.#ending;
   }
 
-  /** The connection ends with the answer that is owed. */
+  /** Ignores further requests: the connection closes after the pending response. */
   hearNoMore(): void {
     this.#ending = true;
   }
 
-  /** Whether the socket is left unread until earlier requests are answered. */
+  /** Whether the socket is paused until earlier requests have their responses. */
   get isHeldBack(): boolean {
     return this.#postponed.length > 0;
   }
 
-  /** Whether a pipelined request has to wait: it is given to `onTurn` later. */
+  /** Returns true if a pipelined request has to wait; it is passed to `onReady` later. */
   postpone(arrival: Arrival): boolean {
     if (!this.isHeldBack && this.#mayBegin(arrival)) return false;
     this.#postponed.push(arrival);
@@ -122,8 +127,8 @@ export class Connection {
   }
 
   /**
-   * Reads run side by side, and so do writes, which keep their order in the log. Between a read and a write the earlier
-   * one is answered first, as if the client had waited (RFC 9112 §9.3.2).
+   * Reads run concurrently, and so do writes, which keep their order in the log. Between a read and a write, the
+   * earlier one completes first, as if the client had waited (RFC 9112 §9.3.2).
    */
   #mayBegin({ request }: Arrival): boolean {
     if (this.#pipelined >= this.#pipelinedMax) return false;
@@ -141,7 +146,7 @@ export class Connection {
     else this.#socket.resume();
   }
 
-  /** The node is asked once a body is there: after that the next may begin. */
+  /** A request is submitted once its body has arrived. Only then may the next one start. */
   #awaitBody(): void {
     const last = this.#open.at(-1);
     if (last === undefined || !isArriving(last) || last === this.#awaited || !isStreamed(last.request)) return;
@@ -155,7 +160,7 @@ export class Connection {
     exchange.onAnswered = (answered) => this.#drop(answered);
   }
 
-  /** Held until its answer has left, since answers ahead of it may not have yet. */
+  /** Held until its response is sent, which may wait for earlier responses. */
   holdPipelined(exchange: Exchange): void {
     this.#open.push(exchange);
     this.#pipelined++;
@@ -172,15 +177,15 @@ export class Connection {
     if (this.#lastWords !== "" && this.#open.length === 0) this.#sayLastWords();
   }
 
-  /** What came on this connection cannot be understood: says so behind every answer that is owed, then ends it. */
+  /** Rejects the connection's input: sends the error after all pending responses, then closes the connection. */
   refuse(code: ErrorCode, detail: string): void {
     if (this.#lastWords !== "") return;
     if (!this.#isOpen) return void this.#socket.destroy();
     this.#ending = true;
-    // Of a postponed request that broke off nothing has been asked: these words are its answer.
+    // A truncated postponed request was never submitted, so this error is its response.
     if (this.#postponed.at(-1)?.request.complete === false) this.#postponed.pop();
     for (const exchange of this.#open) {
-      // One whose body is all there is owed its own answer: what cannot be parsed came behind it.
+      // A request with a complete body gets its own response: the parse error came after it.
       if (!exchange.receiving || exchange.request.complete) continue;
       exchange.closing = true;
       exchange.brokenOff = true;
@@ -192,7 +197,7 @@ export class Connection {
     if (this.#open.length === 0) this.#sayLastWords();
   }
 
-  /** The socket is closed. Gives the requests that were not answered. */
+  /** Call when the socket has closed. Returns the requests that got no response. */
   close(): readonly Exchange[] {
     clearTimeout(this.#linger);
     this.#postponed.length = 0;
@@ -209,7 +214,7 @@ export class Connection {
   }
 }
 
-/** Whether the node has not been asked yet, since the rest of the body is awaited. */
+/** Whether the request is not submitted yet, because its body is still arriving. */
 function isArriving({ receiving, answered }: Exchange): boolean {
   return receiving && !answered;
 }

@@ -1,29 +1,32 @@
 /**
  * @module
- * Who is connected. Beyond the connections that are served, there is room for some guests: each may send one request. So a
- * full node still answers its probes, and tells all others why it refuses them.
+ * The table of client connections. Beyond the connection limit, a few overflow connections may each send one request.
+ * So a full node still responds to probes, and tells all other clients why it rejects them.
  */
 
 import type { Socket } from "node:net";
 import type { Connection } from "./connection.ts";
 
 export interface ConnectionsBounds {
-  /** Those that are served. */
+  /** The limit for regular connections. */
   readonly connectionsMax: number;
   readonly refusedConnectionsMax: number;
 }
 
-/** One that has asked for nothing for so long makes room when there are too many; a guest has to go then. */
+/**
+ * A connection that sends no request for this long may be evicted when the node is full. An overflow connection is
+ * closed then.
+ */
 const muteMsMax = 1_000;
 
-export const tooManyConnections = "this node has as many connections as it takes";
+export const tooManyConnections = "this node has reached its connection limit";
 
 export class Connections {
   readonly #bounds: ConnectionsBounds;
   readonly #all = new Map<Socket, Connection>();
-  /** Those that have not sent a request yet, the oldest first. */
+  /** Connections that have not sent a request yet, oldest first. */
   readonly #mute = new Set<Socket>();
-  /** Each with the timer that ends its visit. */
+  /** Overflow connections, each with the timer that closes it. */
   readonly #guests = new Map<Socket, NodeJS.Timeout>();
 
   constructor(bounds: ConnectionsBounds) {
@@ -50,7 +53,7 @@ export class Connections {
     if (isGuest) this.#receive(socket);
   }
 
-  /** TLS has begun on `before`: its connection is `after` from now on. */
+  /** Replaces the socket `before` with its TLS socket `after`. */
   replace(before: Socket, after: Socket): void {
     const connection = this.#all.get(before);
     if (connection === undefined) return;
@@ -68,7 +71,10 @@ export class Connections {
     this.#all.delete(socket);
   }
 
-  /** A first request has come. Gives whether the connection is served: a guest is from now on, if there is room by now. */
+  /**
+   * Call on a connection's first request. Returns whether it is served: an overflow connection is promoted if a slot is
+   * free.
+   */
   onAsked(socket: Socket): boolean {
     this.#mute.delete(socket);
     if (!this.#guests.has(socket)) return true;
@@ -84,7 +90,7 @@ export class Connections {
     return this.#all.size - this.#guests.size >= this.#bounds.connectionsMax;
   }
 
-  /** Gives a guest a place; false when there is none. */
+  /** Promotes an overflow connection to a regular one. Returns false if no slot is free. */
   #serve(guest: Socket): boolean {
     if (this.#isFull) return false;
     clearTimeout(this.#guests.get(guest));
@@ -93,8 +99,8 @@ export class Connections {
   }
 
   /**
-   * Connections that ask for nothing (browsers and pools open them in advance) shut nobody out: the oldest make room. If
-   * there are as many guests as may be, one of them does so at once.
+   * Evicts the oldest unused connections (browsers and pools open them in advance), so that they cannot lock out other
+   * clients. If the overflow limit is reached too, one is evicted at once, whatever its age.
    */
   #makeRoom(isCrowded: boolean): void {
     let atOnce = isCrowded;
@@ -109,7 +115,7 @@ export class Connections {
   }
 
   #endVisit(guest: Socket): void {
-    // One that has asked is gone with its answer.
+    // A connection that has sent a request closes after its response.
     if (!this.#mute.has(guest) || this.#serve(guest)) return;
     if (guest.bytesRead === 0) guest.destroy();
     else this.#all.get(guest)?.refuse("OVERLOADED", tooManyConnections);

@@ -1,9 +1,9 @@
 /**
  * @module
- * What a client is told whose bytes could not be parsed as a request.
+ * Maps HTTP parse errors to error responses.
  */
 
-/** As node:http hands it to `clientError`; where the parser stopped is known only for its own errors. */
+/** The error of node:http's `clientError` event. Only parser errors include a position. */
 export interface ParseError extends Error {
   readonly code?: string | undefined;
   readonly bytesParsed?: number;
@@ -14,9 +14,9 @@ export const notInTime = "the request did not arrive in time";
 
 type ParseErrorCode = "HEADERS_TOO_LARGE" | "REQUEST_TIMEOUT" | "METHOD_NOT_ALLOWED" | "BAD_REQUEST";
 
-/** A request line in order, whatever its method. */
+/** A well-formed request line with any method. */
 const requestLine = /^[!#$%&'*+\-.^_`|~0-9A-Za-z]{1,64} [^ ]+ HTTP\/1\.[01]\r?$/;
-/** So much of a packet is looked at before and after the byte at which the parser stopped. */
+/** How much of a packet is examined before and after the byte at which the parser stopped. */
 const lineBytesMax = 8192;
 
 export function describeParseError(error: ParseError): readonly [code: ParseErrorCode, detail: string] {
@@ -39,7 +39,7 @@ export function describeParseError(error: ParseError): readonly [code: ParseErro
   }
 }
 
-/** The line in which the parser stopped, without its line feed; empty when it is not whole in the packet. */
+/** The line in which the parser stopped, without its line feed; empty if it does not end in this packet. */
 function lineAtError({ rawPacket, bytesParsed = 0 }: ParseError): string {
   if (rawPacket === undefined) return "";
   const around = Buffer.from(rawPacket.subarray(Math.max(0, bytesParsed - lineBytesMax), bytesParsed + lineBytesMax));

@@ -1,17 +1,17 @@
 /**
  * @module
- * What node:http does with a connection, apart from accepting it.
+ * Separates accepting a connection from serving it with node:http.
  */
 
 import type { Server } from "node:http";
 import type { Socket } from "node:net";
 
 /**
- * From now on `server` only accepts connections, for others to listen to. Gives what makes it serve one, whose input may
- * begin with bytes that were put back.
+ * Makes `server` only accept connections, for other listeners to handle. Returns a function that makes it serve a
+ * connection, whose input may start with unshifted bytes.
  */
 export function takeConnections(server: Server): (socket: Socket) => void {
-  // node:http hears of connections by this event, and takes those that others give it by the same.
+  // node:http receives connections through this event, including those that are passed to it.
   const listeners = server.listeners("connection");
   server.removeAllListeners("connection");
   return (socket) => {

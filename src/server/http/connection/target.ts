@@ -1,6 +1,6 @@
 /**
  * @module
- * Request targets in absolute form, as clients send them that take this node for a proxy (RFC 9112 §3.2.2).
+ * Request targets in absolute form, which clients send when they treat this node as a proxy (RFC 9112 §3.2.2).
  */
 
 import type { IncomingMessage } from "node:http";
@@ -9,13 +9,13 @@ import type { IncomingMessage } from "node:http";
 const absoluteForm = /^https?:\/\/([^/?#@]+)((?:[/?#].*)?)$/i;
 
 /**
- * Turns the target into its path and query, so that all who look at `url` see the same; its authority takes the place
- * of the Host. What has another form stays as it is.
+ * Rewrites an absolute-form target to its path and query, so that all users of `url` see the same form. Its authority
+ * replaces the Host. Other forms are left unchanged.
  */
 export function takeAbsoluteForm(request: Pick<IncomingMessage, "url" | "headers" | "httpVersionMinor">): void {
   const [, authority, rest = ""] = absoluteForm.exec(request.url ?? "") ?? [];
   if (authority === undefined) return;
   request.url = rest.startsWith("/") ? rest : `/${rest}`;
-  // HTTP/1.1 requires the field all the same; that it is missing is for the guard to say.
+  // HTTP/1.1 still requires the header; the guard reports a missing one.
   if (request.headers.host !== undefined || request.httpVersionMinor === 0) request.headers.host = authority;
 }

@@ -1,6 +1,6 @@
 /**
  * @module
- * Request bodies, read within a bound.
+ * Reads request bodies, up to a size limit.
  */
 
 import type { ByteBudget } from "../../../base/async/byte-budget.ts";
@@ -9,31 +9,31 @@ import type { ErrorCode } from "../../../base/errors/codes.ts";
 import { contentCodings } from "../../parse/content-coding.ts";
 import { type HttpRequest, isStreamed } from "./message.ts";
 
-/** The one transfer coding that Node.js takes off. */
+/** The only transfer coding that Node.js decodes. */
 const chunked = /^\s*chunked\s*$/i;
-/** After a refusal so much of a body is read and thrown away, so that the client reads the answer. */
+/** After a rejection, up to this much of the body is read and discarded, so that the client receives the response. */
 const drainBytesMax = 16 * 1024 * 1024;
 
-/** Does the request announce more than `bytesMax`? */
+/** Whether `Content-Length` exceeds `bytesMax`. */
 export function announcesMore(request: HttpRequest, bytesMax: number): boolean {
   return Number(request.headers["content-length"] ?? 0) > bytesMax;
 }
 
 /**
- * Throws UNSUPPORTED_ENCODING for a compressed body: it would be stored as it is, and its encoding forgotten, so that
- * nobody who reads it could tell what the bytes are.
+ * Throws UNSUPPORTED_ENCODING for a compressed body: it would be stored without its encoding, so readers could not
+ * interpret the bytes.
  */
 export function requireIdentity({ headers }: HttpRequest): void {
   const encoding = headers["content-encoding"];
   if (encoding !== undefined && contentCodings(encoding).length > 0) {
-    throw new BalsaError("UNSUPPORTED_ENCODING", "bodies are taken as they are: Content-Encoding takes identity only");
+    throw new BalsaError("UNSUPPORTED_ENCODING", "bodies are not decoded: Content-Encoding takes identity only");
   }
   const transfer = headers["transfer-encoding"];
   if (transfer === undefined || chunked.test(transfer)) return;
-  throw new BalsaError("UNSUPPORTED_ENCODING", "bodies are taken as they are: Transfer-Encoding takes chunked only");
+  throw new BalsaError("UNSUPPORTED_ENCODING", "bodies are not decoded: Transfer-Encoding takes chunked only");
 }
 
-/** Throws a body that was refused away, so that the client reads the answer; within a bound. */
+/** Discards a rejected body, up to `drainBytesMax`, so that the client receives the response. */
 export function drain(request: HttpRequest): void {
   if (!isStreamed(request)) return;
   let bytes = 0;
@@ -44,11 +44,12 @@ export function drain(request: HttpRequest): void {
 }
 
 /**
- * Reads the body and hands it to `onBody`, with a function that gives its bytes back to the budget. If the body, or all
- * bodies together, are too large, it calls `onRefused` as soon as that is known. It calls neither if the client goes away.
+ * Reads the body and passes it to `onBody`, with a function that releases its bytes from the budget. If the body, or
+ * all bodies together, are too large, it calls `onRejected` as soon as that is known. It calls neither if the client
+ * disconnects.
  *
- * The body belongs to the caller: no buffer of the socket is behind it. It counts until the caller lets go of it, because
- * thousands of whole bodies may arrive in one round of the event loop before the first is handled.
+ * The caller owns the body: it shares no buffer with the socket. It counts towards the budget until the caller releases
+ * it, because thousands of complete bodies may arrive in one event-loop iteration before the first is handled.
  */
 export function readBody(
   request: HttpRequest,
@@ -96,7 +97,7 @@ export function readBody(
   });
 }
 
-/** One that is here already, and not larger than it announced. */
+/** Handles a body that has fully arrived, and is no larger than its `Content-Length`. */
 function takeBody(
   body: Uint8Array,
   budget: ByteBudget,

@@ -1,6 +1,6 @@
 /**
  * @module
- * The TCP connections below those with TLS.
+ * Tracks the TCP socket under each TLS socket.
  */
 
 import type { Socket } from "node:net";
@@ -11,7 +11,7 @@ export function rememberCarrier(socket: Socket, carrier: Socket): void {
   carriers.set(socket, carrier);
 }
 
-/** Ends the connection in a way that its client cannot take for the end of an answer. */
+/** Resets the connection, so that the client cannot mistake it for the end of a response. */
 export function resetConnection(socket: Socket): void {
   if (socket.destroyed) return;
   // Only TCP can be reset: Node.js throws for a TLS socket.

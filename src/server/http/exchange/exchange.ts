@@ -1,6 +1,6 @@
 /**
  * @module
- * One request and the answer that it is owed.
+ * One HTTP request and its response.
  */
 
 import { ServerResponse } from "node:http";
@@ -23,11 +23,11 @@ export interface Accounts {
   readonly router: { redirect(exchange: Exchange, httpAddr: string): void };
 }
 
-/** As a string a small body leaves in one piece with its header, which saves a twentieth of the whole request. */
+/** Up to this size, a body is sent as a string in one write with its headers, which saves 5 % of the request's cost. */
 const smallBodyBytes = 4096;
-/** Copying so little costs less than writing it in pieces. */
+/** Up to this size, copying chunks together is cheaper than writing them separately. */
 const piecesTogetherBytes = 64 * 1024;
-/** So long the rest of a body is waited for when the request was answered before it was here. */
+/** How long to wait for the rest of a request body after an early response. */
 const restOfBodyMs = 3_000;
 
 export const exposedFields =
@@ -44,28 +44,28 @@ export class Exchange implements ServiceRequest {
   sender = "";
   /** Called with the status, for the audit log. */
   audit: ((exchange: Exchange, status: number) => void) | undefined = undefined;
-  /** What it is about, for that log, where its path does not say. */
+  /** The request's subject for the audit log, if the path does not show it. */
   subject = "";
-  /** More fields for that log. */
+  /** More fields for the audit log. */
   details: LogFields | undefined = undefined;
-  /** The origin that the answer's CORS fields name; empty for none. */
+  /** The origin for the response's CORS headers; empty for none. */
   origin = "";
   /** Gives the response's `Balsa-Cluster-Id`, or null for none. Called when the response is written. */
   clusterId: (() => string | null) | undefined = undefined;
-  /** Whether the connection ends with this answer. */
+  /** Whether the connection closes after this response. */
   closing = false;
   answered = false;
-  /** Whether the rest of its body will never be understood. */
+  /** Whether the rest of the body is lost to a parse error. */
   brokenOff = false;
   /** Whether its client waits for `100 Continue` before it sends the body. */
   awaitsContinue = false;
-  /** Whether its body is still on its way in: nothing has been asked of the node yet. */
+  /** Whether the body is still arriving, so that nothing has been submitted yet. */
   receiving = false;
-  /** When its body was there; undefined while it is not, and for requests whose body nobody reads. */
+  /** When the body was complete; undefined until then, and if the body is never read. */
   receivedAtMs: number | undefined = undefined;
-  /** Gives back the room that its body takes; set when that is here. More than one call changes nothing. */
+  /** Releases the body's bytes from the budget; set once the body has arrived. Idempotent. */
   releaseBody: (() => void) | undefined = undefined;
-  /** Called once, when the answer is handed on to be sent. */
+  /** Called once, when the response is passed on for sending. */
   onAnswered: ((exchange: Exchange) => void) | undefined = undefined;
 
   constructor(request: HttpRequest, response: HttpResponse, startedAtMs: number, accounts: Accounts) {
@@ -75,10 +75,10 @@ export class Exchange implements ServiceRequest {
     this.#accounts = accounts;
   }
 
-  /** Where an answer is written in pieces. Only node:http's can be: the quick lane takes no request that needs it. */
+  /** The node:http response, for streaming. The fast path handles no request that needs it. */
   get response(): ServerResponse {
     const response = this.#response;
-    assert(response instanceof ServerResponse, "an answer of the quick lane is whole when it is sent");
+    assert(response instanceof ServerResponse, "a fast-path response is never streamed");
     return response;
   }
 
@@ -114,19 +114,19 @@ export class Exchange implements ServiceRequest {
     this.request.socket.destroy();
   }
 
-  /** Nothing speaks against the request so far: a client that waits for that is told to send the body. */
+  /** Sends `100 Continue` if the client waits for it. Call it once the headers are validated. */
   inviteBody(): void {
     if (!this.awaitsContinue) return;
     this.awaitsContinue = false;
     this.response.writeContinue();
   }
 
-  /** Lets the client know that its answer is being worked on. */
+  /** Sends `102 Processing` as a keep-alive. */
   signLife(): void {
     this.#response.writeProcessing();
   }
 
-  /** `headers` is a flat list of names and values; it is extended here. At most one answer leaves. */
+  /** `headers` is a flat list of names and values, and is modified. At most one response is sent. */
   send(status: number, headers: string[], body: string | Uint8Array): void {
     if (status !== 204 && status !== 304) {
       headers.push("Content-Length", String(typeof body === "string" ? Buffer.byteLength(body) : body.length));
@@ -134,7 +134,7 @@ export class Exchange implements ServiceRequest {
     this.sendWhole(status, headers, body);
   }
 
-  /** As `send`, with a Content-Length that is among `headers` already. */
+  /** Like `send`, but `headers` already includes Content-Length. */
   sendWhole(status: number, headers: string[], body: string | Uint8Array): void {
     if (this.answered) return;
     this.begin(status, headers);
@@ -146,7 +146,7 @@ export class Exchange implements ServiceRequest {
     this.#settle(status);
   }
 
-  /** As `send`, of a body that lies in pieces: a large one leaves as it lies, and is never copied together. */
+  /** Like `send`, for a body in chunks. A large body is written chunk by chunk, without a copy. */
   sendPieces(status: number, headers: string[], pieces: readonly Buffer[]): void {
     const bytes = pieces.reduce((sum, piece) => sum + piece.length, 0);
     if (bytes <= piecesTogetherBytes || this.request.method === "HEAD" || this.#endsAheadOfBody())
@@ -159,8 +159,8 @@ export class Exchange implements ServiceRequest {
   }
 
   /**
-   * Sends the head of an answer that nobody knows the length of yet; no other answer leaves from now on. What follows is
-   * written to `response`, and `finish` or `cut` ends it. `headers` is extended.
+   * Sends the headers of a response whose length may be unknown; no other response can be sent afterwards. Write the
+   * body to `response`, and end it with `finish` or `abort`. Modifies `headers`.
    */
   begin(status: number, headers: string[]): void {
     this.answered = true;
@@ -177,8 +177,8 @@ export class Exchange implements ServiceRequest {
   }
 
   /**
-   * Answers 200 with a body that comes as things happen: the caller's to write and to end. The connection ends with it,
-   * and the request is open until then. Null when there is nobody to answer, or nothing but the header to send.
+   * Starts a 200 response with an open-ended body, which the caller writes and ends. The request stays open until then,
+   * and the connection closes with it. Returns null if a response was sent already, or for HEAD.
    */
   stream(headers: string[]): ServerResponse | null {
     if (this.answered) return null;
@@ -192,13 +192,13 @@ export class Exchange implements ServiceRequest {
     return null;
   }
 
-  /** The answer that was begun is whole. */
+  /** Completes the started response. */
   finish(): void {
     this.response.end();
     this.#settle(this.response.statusCode);
   }
 
-  /** The answer that was begun cannot be made whole: the connection ends in a way that shows it. */
+  /** Aborts the started response by resetting the connection, so that the client notices. */
   cut(): void {
     resetConnection(this.request.socket);
     this.#settle(this.response.statusCode);
@@ -217,12 +217,12 @@ export class Exchange implements ServiceRequest {
     meter.count(method, status);
     meter.record(this.kind, tookMs);
     this.audit?.(this, status);
-    // A backup takes as long as its client.
+    // A backup's duration depends on its client.
     if (tookMs >= slow.thresholdMs && this.kind !== "backup") slow.onAnswered(this, status, nowMs);
     if (this.releaseBody !== undefined) this.releaseBody();
   }
 
-  /** Whether the connection ends with this answer while the client is still sending. */
+  /** Whether the connection closes after this response while the client is still sending. */
   #endsAheadOfBody(): boolean {
     const { request, brokenOff, closing } = this;
     if (request.complete || brokenOff || (this.response.shouldKeepAlive && !closing)) return false;
@@ -230,8 +230,8 @@ export class Exchange implements ServiceRequest {
   }
 
   /**
-   * Sends the answer now. Closes the connection once the rest of the body has been read, or after a while. A socket that is
-   * closed with unread bytes resets the connection, and the client loses the answer (RFC 9112, section 9.6).
+   * Sends the response now. Closes the connection once the rest of the body has been read, or after a timeout. Closing
+   * a socket with unread bytes resets the connection, and the client loses the response (RFC 9112, section 9.6).
    */
   #endAfterBody(body: string | Uint8Array): void {
     const { request, response } = this;
@@ -245,7 +245,7 @@ export class Exchange implements ServiceRequest {
     if (isStreamed(request)) request.once("close", end).resume();
   }
 
-  /** No cache may keep it: its tag, if it has one, is that of another representation. */
+  /** Sends JSON with `no-store`: its ETag, if any, belongs to another representation. */
   json(status: number, body: object, headers: string[] = []): void {
     headers.push("Content-Type", "application/json", "Cache-Control", "no-store");
     this.send(status, headers, JSON.stringify(body));
@@ -261,7 +261,7 @@ export class Exchange implements ServiceRequest {
   }
 }
 
-/** A character a byte, so that written as Latin-1 it is the same bytes again. */
+/** One character per byte, so that writing it as Latin-1 yields the same bytes. */
 function latin1Of(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("latin1");
 }

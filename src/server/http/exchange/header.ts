@@ -1,8 +1,8 @@
 /**
  * @module
- * The header fields that say how long a request may take, and which revision its answer has to reflect.
+ * Parses the headers for a request's timeout and minimum revision.
  *
- * node:http joins a repeated field with a comma, so that each of these refuses repetition by its form.
+ * node:http joins a repeated header with commas, so each format here also rejects repetition.
  */
 
 import type { IncomingHttpHeaders } from "node:http";
@@ -11,7 +11,7 @@ import { parseDurationMs } from "../../parse/duration.ts";
 
 const timeoutMsMax = 60_000;
 
-/** Milliseconds that the request may take; `defaultMs` when it does not say. */
+/** The request's timeout in milliseconds; `defaultMs` if the header is absent. */
 export function parseTimeoutMs(headers: IncomingHttpHeaders, defaultMs: number): number {
   const text = headers["balsa-timeout"];
   if (text === undefined) return defaultMs;
@@ -22,7 +22,7 @@ export function parseTimeoutMs(headers: IncomingHttpHeaders, defaultMs: number):
   return timeoutMs;
 }
 
-/** 0 when the request does not say. */
+/** Returns 0 if the header is absent. */
 export function parseMinRevision(headers: IncomingHttpHeaders): number {
   const text = headers["balsa-min-revision"];
   if (text === undefined) return 0;
@@ -33,10 +33,10 @@ export function parseMinRevision(headers: IncomingHttpHeaders): number {
   return revision;
 }
 
-/** What reads of more than one key have no use for. An Idempotency-Key on a read is ignored. */
+/** Headers that reads of several keys do not support. An Idempotency-Key on a read is ignored. */
 export const conditionFields: readonly string[] = ["if-match", "if-none-match"];
 
-/** Refuses fields that this request has no use for, rather than let them pass as if they were obeyed. */
+/** Rejects headers that this request does not support, so that they do not appear to be honoured. */
 export function refuseFields(headers: IncomingHttpHeaders, names: readonly string[]): void {
   for (const name of names) {
     if (headers[name] === undefined) continue;

@@ -1,6 +1,6 @@
 /**
  * @module
- * The limits of the HTTP server, and what it answers to.
+ * The limits and options of the HTTP server.
  */
 
 import type { TokenMode } from "../../../actors/protocol/config.ts";
@@ -10,33 +10,36 @@ export interface HttpOptions extends GuardOptions, FixedOptions {
   readonly tokens: TokenMode;
   readonly keyBytesMax: number;
   readonly valueBytesMax: number;
-  /** Of JSON bodies. */
+  /** The limit for a JSON body. */
   readonly bodyBytesMax: number;
   /** Request line and header fields of one request, roughly. */
   readonly headerBytesMax: number;
   readonly connectionsMax: number;
-  /** Connections beyond those: each may send one request, which is refused unless it asks how the node is. */
+  /**
+   * Overflow connections beyond `connectionsMax`. Each may send one request, which is rejected unless it reads the
+   * node's status.
+   */
   readonly refusedConnectionsMax: number;
-  /** Requests that take so long are logged; 0 logs none. */
+  /** Requests that take at least this long are logged; 0 logs none. */
   readonly slowRequestMs: number;
 }
 
 /** The options that have a default. */
 interface FixedOptions extends Pick<GuardOptions, "tls"> {
-  /** PEM: authorities of other nodes, which may show their certificates as well. */
+  /** The CA certificates of other nodes (PEM), which may present client certificates too. */
   readonly peerAuthorities: string;
-  /** Bodies of requests that are not answered yet, all connections together. */
+  /** The limit for the bodies of all pending requests together. */
   readonly bodiesBytesMax: number;
-  /** Requests of one connection that wait behind the one being answered. */
+  /** Maximum requests of one connection that wait behind the current one. */
   readonly pipelinedMax: number;
-  /** Where TLS may come first: for the first byte and the handshake together. */
+  /** On a port with TLS: the timeout for the first byte and the handshake together. */
   readonly handshakeTimeoutMs: number;
   readonly headersTimeoutMs: number;
-  /** For a request to arrive whole. */
+  /** The timeout for receiving a complete request. */
   readonly requestTimeoutMs: number;
   readonly connectionsCheckingIntervalMs: number;
   readonly keepAliveTimeoutMs: number;
-  /** A connection on which nothing moves for so long is cut. Above the longest time a request may take. */
+  /** A connection without traffic for this long is closed. Longer than any request may take. */
   readonly silenceTimeoutMs: number;
 }
 

@@ -22,7 +22,9 @@ export function problemBody(code: ErrorCode, detail: string): string {
   });
 }
 
-/** A whole answer as text, for a connection whose request could not be parsed. The connection is to be closed. */
+/**
+ * A complete response as text, for a connection whose request could not be parsed. The caller closes the connection.
+ */
 export function rawProblem(code: ErrorCode, detail: string): string {
   const { status } = errorKinds[code];
   const body = problemBody(code, detail);

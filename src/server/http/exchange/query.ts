@@ -1,6 +1,6 @@
 /**
  * @module
- * Query strings, parsed strictly: a parameter that a route does not know is refused, never ignored.
+ * Parses query strings strictly: a parameter that a route does not know is rejected, never ignored.
  */
 
 import { isUtf8 } from "node:buffer";
@@ -31,7 +31,7 @@ function unknownParameter(name: string): BalsaError {
   return new BalsaError("BAD_REQUEST", `the query parameter ${JSON.stringify(name.slice(0, 64))} is unknown here`);
 }
 
-/** As forms are encoded: `+` is a space. Only in base64, which has no space, it is itself. */
+/** Decodes form encoding, where `+` is a space. In base64, which has no spaces, `+` is literal. */
 function decodeText(text: string, isBase64 = false): string {
   const bytes = percentDecode(isBase64 ? text : text.replaceAll("+", " "));
   if (bytes !== undefined && isUtf8(bytes)) return bytes.toString();
@@ -47,7 +47,7 @@ export function parseFlag(parameters: QueryParameters, name: string): boolean {
 }
 
 export interface ReadQuery extends Level {
-  /** As of this revision; undefined: as of now. */
+  /** The revision to read at; undefined for the current one. */
   readonly revision: number | undefined;
 }
 
@@ -58,13 +58,13 @@ const levels: ReadonlyMap<string, "linearizable" | "lease" | "stale"> = new Map(
   ["default", "lease"],
   ["stale", "stale"],
 ]);
-/** What every read of data takes. */
+/** The parameters that every data read accepts. */
 export const levelParameters: readonly string[] = ["level", "max-age", "redirect"];
 const readParameters: readonly string[] = [...levelParameters, "revision"];
 const rememberedMax = 64;
 const rememberedLengthMax = 64;
 
-/** Parses the queries of reads; remembers the last few, since a client's are nearly always the same. */
+/** Parses the queries of reads. Caches the last few, since a client nearly always sends the same ones. */
 export class ReadQueryParser {
   readonly #remembered = new Map<string, ReadQuery>();
 
@@ -91,7 +91,7 @@ export function parseLevel(parameters: QueryParameters): Level {
   if (level === undefined) throw new BalsaError("BAD_REQUEST", `level takes ${[...levels.keys()].join(", ")}`);
   const stale = level === "stale";
   const redirect = parseFlag(parameters, "redirect");
-  if (redirect && stale) throw new BalsaError("BAD_REQUEST", "a stale read is answered by the node that was asked");
+  if (redirect && stale) throw new BalsaError("BAD_REQUEST", "a stale read is served by the node that receives it");
   return { stale, byLease: level === "lease", maxAgeMs: parseMaxAge(parameters.get("max-age"), stale), redirect };
 }
 

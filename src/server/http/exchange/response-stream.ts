@@ -1,14 +1,14 @@
 /**
  * @module
- * An answer that is written in pieces, each when the client has taken the one before.
+ * A response that is written in chunks, with backpressure.
  */
 
 import { MomentClosedError } from "../../../kv/state-view.ts";
 import type { Exchange } from "./exchange.ts";
 
-/** A client that takes nothing for so long is cut off. */
+/** A client that reads nothing for this long is disconnected. */
 const stallMsDefault = 30_000;
-/** So small that a client which takes it slowly is seen to take it. */
+/** Small enough that a slow client still shows progress. */
 const pieceBytes = 16 * 1024;
 
 /** Responds with the pieces. If they cannot all be sent within `durationMsMax`, it resets the connection. */
@@ -25,7 +25,7 @@ export async function sendStream(
     for await (const piece of pieces) if (performance.now() > untilMs || !(await stream.write(piece))) return;
     stream.end();
   } catch (error) {
-    // The state was replaced under it: the client sees that the stream is not whole, and begins again.
+    // A snapshot replaced the state. The client sees an incomplete stream, and starts again.
     if (!(error instanceof MomentClosedError)) throw error;
   } finally {
     stream.close();
@@ -37,14 +37,14 @@ export class AnswerStream {
   readonly #stallMsMax: number;
   #ended = false;
 
-  /** Sends the head. `headers` is a flat list of names and values; it is extended here. */
+  /** Sends the headers. `headers` is a flat list of names and values, and is modified. */
   constructor(exchange: Exchange, status: number, headers: string[], stallMsMax: number = stallMsDefault) {
     this.#exchange = exchange;
     this.#stallMsMax = stallMsMax;
     exchange.begin(status, headers);
   }
 
-  /** Resolves once there is room for more; with false when the client is gone, or takes nothing. */
+  /** Resolves once more can be written; with false if the client has disconnected or stalled. */
   async write(bytes: Buffer): Promise<boolean> {
     for (let at = 0; at < bytes.length; at += pieceBytes) {
       const { response } = this.#exchange;
@@ -55,13 +55,13 @@ export class AnswerStream {
     return true;
   }
 
-  /** The answer is whole. */
+  /** Ends the response as complete. */
   end(): void {
     this.#ended = true;
     this.#exchange.finish();
   }
 
-  /** Cuts the connection when the answer is not whole, so that its client does not take it for that. */
+  /** Resets the connection if the response is incomplete, so that the client notices. */
   close(): void {
     if (this.#ended) return;
     this.#ended = true;

@@ -1,7 +1,6 @@
 /**
  * @module
- * Requests that took too long: one line each, with where the time went, and never so many that the lines are a burden of
- * their own.
+ * The slow-request log: one line for each request, with the time of each stage, up to a rate limit.
  */
 
 import type { ServiceRequest } from "../../service/request.ts";
@@ -14,27 +13,27 @@ interface TimedRequest extends Pick<ServiceRequest, "startedAtMs" | "ticket" | "
   readonly receivedAtMs: number | undefined;
 }
 
-/** Lines a second; the rest is counted. */
+/** Maximum lines per second; the rest are only counted. */
 const linesMax = 10;
 const windowMs = 1_000;
-/** Of a request's target, in characters. */
+/** Maximum characters of a request's target. */
 const targetMax = 200;
 
 export class SlowRequests {
-  /** Compared with by every request, so a plain number; above all times when nothing is to be logged. */
+  /** A plain number, because every request is compared with it. Infinite if logging is off. */
   readonly thresholdMs: number;
   readonly #say: (message: string, fields: SlowRequestFields) => void;
   #windowFromMs = 0;
   #lines = 0;
   #leftOut = 0;
 
-  /** 0 logs none. */
+  /** A threshold of 0 turns logging off. */
   constructor(thresholdMs: number, say: (message: string, fields: SlowRequestFields) => void) {
     this.thresholdMs = thresholdMs === 0 ? Number.POSITIVE_INFINITY : thresholdMs;
     this.#say = say;
   }
 
-  /** Called only for one that took at least `thresholdMs`. */
+  /** Call only for a request that took at least `thresholdMs`. */
   onAnswered(exchange: TimedRequest, status: number, nowMs: number): void {
     if (!this.#admit(nowMs)) return;
     const { method, target, client } = partsOf(exchange);
@@ -42,16 +41,16 @@ export class SlowRequests {
     this.#say(`${method} ${target} was answered ${status} after ${fields.totalMs} ms`, fields);
   }
 
-  /** The client went away before its answer; nothing when it had not waited for long. */
+  /** Logs a request whose client disconnected before the response, if it had waited at least `thresholdMs`. */
   onAbandoned(exchange: TimedRequest, nowMs: number): void {
     const waitedMs = nowMs - exchange.startedAtMs;
     if (waitedMs < this.thresholdMs || !this.#admit(nowMs)) return;
     const { method, target, client } = partsOf(exchange);
     const fields = { method, target, client, ...stagesOf(exchange, nowMs) };
-    this.#say(`${method} ${target} was given up by its client after ${fields.totalMs} ms`, fields);
+    this.#say(`${method} ${target} was abandoned by its client after ${fields.totalMs} ms`, fields);
   }
 
-  /** Called about once a second: says how many were left out, even when no other follows. */
+  /** Called about once a second. Logs the number of suppressed lines, even if no other slow request follows. */
   sweep(nowMs: number): void {
     if (nowMs - this.#windowFromMs >= windowMs) this.#closeWindow();
   }
@@ -87,7 +86,7 @@ function partsOf({ request }: TimedRequest): {
   return { method, target, client: socket.remoteAddress ?? "" };
 }
 
-/** Whole milliseconds. A stage that the request did not reach is not there; the last one ends now. */
+/** Stage durations in whole milliseconds. Stages that the request did not reach are omitted; the last one ends now. */
 function stagesOf(exchange: TimedRequest, nowMs: number): { readonly totalMs: number } & SlowRequestFields {
   const { startedAtMs, receivedAtMs = startedAtMs, ticket, milestones } = exchange;
   const between = (fromMs: number, toMs: number): number => Math.max(0, Math.round(toMs - fromMs));
@@ -96,7 +95,7 @@ function stagesOf(exchange: TimedRequest, nowMs: number): { readonly totalMs: nu
   const receiveMs = between(startedAtMs, receivedAtMs);
   if (milestones === null) return { totalMs, receiveMs, queueMs: between(receivedAtMs, nowMs) };
   const { askedAtMs, decidedAtMs } = milestones;
-  // What was decided before raft answered, by a result or a deadline, spent all of it there.
+  // If a result or a deadline decided the request before raft responded, all that time counts as raft's.
   const takenAtMs = milestones.takenAtMs === 0 ? decidedAtMs : milestones.takenAtMs;
   return {
     totalMs,

@@ -1,6 +1,6 @@
 /**
  * @module
- * An answer as bytes: with the same fields, in the same order, as node:http would send it.
+ * Serializes a response with the same headers, in the same order, as node:http.
  */
 
 import { STATUS_CODES } from "node:http";
@@ -9,7 +9,7 @@ import { assert } from "../../../base/errors/assert.ts";
 import type { HttpResponse } from "../exchange/message.ts";
 import { httpDate } from "./date.ts";
 
-/** What no value may hold: it would end the field, or be no text (RFC 9110, section 5.5). */
+/** Characters that a header value must not contain: line breaks and other non-text (RFC 9110, section 5.5). */
 const forbidden = /[^\t -~\x80-\xff]/;
 
 export class QuickAnswer implements HttpResponse {
@@ -18,7 +18,7 @@ export class QuickAnswer implements HttpResponse {
   #head = "";
   #isLast = false;
 
-  /** `onSent` is told whether the connection ends with this answer. */
+  /** `onSent` receives whether the connection closes after this response. */
   constructor(socket: Socket, onSent: (isLast: boolean) => void) {
     this.socket = socket;
     this.#onSent = onSent;
@@ -40,7 +40,7 @@ export class QuickAnswer implements HttpResponse {
     this.#head = this.#isLast ? `${head}\r\n` : `${head}Connection: keep-alive\r\n\r\n`;
   }
 
-  /** Head and body leave together: each write costs a call of the system, and may wake the client. */
+  /** Writes headers and body together: each write costs a system call, and may wake the client. */
   end(body: string | Uint8Array = "", encoding: "latin1" | "utf8" = "utf8"): void {
     const { socket } = this;
     if (typeof body === "string") {

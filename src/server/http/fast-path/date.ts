@@ -6,7 +6,7 @@
 let shownSecond = 0;
 let shown = "";
 
-/** As RFC 9110, section 5.6.7 has it. */
+/** The current time in the format of RFC 9110, section 5.6.7. */
 export function httpDate(): string {
   const nowMs = Date.now();
   const second = Math.floor(nowMs / 1000);

@@ -1,12 +1,12 @@
 /**
  * @module
- * Header fields of one shape: each name once, values of printable ASCII, and nothing that changes how the message or its
- * connection is read.
+ * Parses the headers that the fast path supports: unique names, printable ASCII values, and nothing that changes how
+ * the message or its connection is read.
  */
 
 import type { IncomingHttpHeaders } from "node:http";
 
-/** As node:http gives them. Requests with the same fields share them, so nobody may change them. */
+/** Headers in node:http's form. Requests with the same headers share this object, so it must not be modified. */
 export interface HeaderFields {
   readonly headers: Readonly<IncomingHttpHeaders>;
   readonly rawHeaders: readonly string[];
@@ -16,7 +16,7 @@ export interface HeaderFields {
 /** One field a line, with a space behind the colon or none. */
 const fieldLine = /^([A-Za-z0-9-]+): ?([!-~](?:[ -~]*[!-~])?)$/;
 const decimal = /^(?:0|[1-9]\d{0,8})$/;
-/** Those that ask something of the connection or say how the body is sent, and the one of which node:http makes a list. */
+/** Headers that affect the connection or the body's framing, and `set-cookie`, which node:http turns into an array. */
 const unusual: ReadonlySet<string> = new Set([
   "expect",
   "proxy-connection",
@@ -27,7 +27,7 @@ const unusual: ReadonlySet<string> = new Set([
   "upgrade",
 ]);
 
-/** `text` is what stands between the request line and the empty line. Undefined where a field is of another shape. */
+/** `text` lies between the request line and the empty line. Returns undefined if any header is unsupported. */
 export function readFields(text: string): HeaderFields | undefined {
   const headers: Record<string, string> = {};
   const rawHeaders: string[] = [];
@@ -35,7 +35,7 @@ export function readFields(text: string): HeaderFields | undefined {
     const [, rawName, value] = fieldLine.exec(line) ?? [];
     if (rawName === undefined || value === undefined) return undefined;
     const name = rawName.toLowerCase();
-    // Also those that every object has.
+    // `in` also excludes inherited names, such as `constructor`.
     if (name in headers || unusual.has(name)) return undefined;
     if (name === "connection" && value.toLowerCase() !== "keep-alive") return undefined;
     headers[name] = value;

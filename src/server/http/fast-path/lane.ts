@@ -1,7 +1,7 @@
 /**
  * @module
- * The quick lane: a connection begins here, where plain requests for a key cost less than in node:http. The first bytes
- * that are anything else go to node:http, and the connection with them, for good.
+ * The fast path, which serves plain key requests more cheaply than node:http. Every connection starts here, and moves
+ * to node:http permanently at the first input of any other kind.
  */
 
 import type { Socket } from "node:net";
@@ -12,13 +12,13 @@ export interface LaneOptions {
   /** Request line and header fields of one request, roughly. */
   readonly headerBytesMax: number;
   readonly onRequest: (request: QuickRequest, answer: QuickAnswer) => void;
-  /** Makes node:http serve the connection; what the socket has not been read of yet is its first input. */
+  /** Passes the connection to node:http, which starts with the socket's unread bytes. */
   readonly speakHttp: (socket: Socket) => void;
 }
 
 const emptyLine = Buffer.from("\r\n");
 
-/** Serves the connection, until node:http does. */
+/** Serves the connection until it moves to node:http. */
 export function openLane(socket: Socket, options: LaneOptions): void {
   new QuickConnection(socket, options).open();
 }
@@ -28,9 +28,9 @@ class QuickConnection {
   readonly #options: LaneOptions;
   readonly #reader: RequestReader;
   #hasAsked = false;
-  /** Whether a request waits for its answer. */
+  /** Whether a request waits for its response. */
   #isOwing = false;
-  /** Whether something came meanwhile, which is node:http's. */
+  /** Whether input for node:http has arrived meanwhile. */
   #isLeaving = false;
   /** Whether the client has closed its half. */
   #hasEnded = false;
@@ -46,13 +46,14 @@ class QuickConnection {
   }
 
   readonly #onData = (bytes: Buffer): void => {
-    // The last words are said.
+    // The final response has been sent.
     if (!this.#socket.writable) return;
-    // Behind an answer that its client has not taken yet, node:http knows when to read no more.
+    // While a response is still unsent, leave further input to node:http, which applies backpressure.
     const isFree = !this.#isOwing && this.#socket.writableLength === 0;
     const request = isFree ? this.#reader.read(bytes) : undefined;
     if (request === undefined) {
-      // Some clients send one behind a body (RFC 9112, section 2.2). node:http would wait for the rest of a request.
+      // Some clients send an empty line after a body (RFC 9112, section 2.2). node:http would wait for the rest of a
+      // request.
       if (!this.#hasAsked || !emptyLine.equals(bytes)) this.#leave(bytes);
       return;
     }
@@ -72,7 +73,7 @@ class QuickConnection {
     if (!this.#isOwing) this.#socket.end();
   };
 
-  /** The bytes go back to where they came from. Until they are read again, the socket keeps what follows, within its bound. */
+  /** Puts the bytes back into the socket, which buffers further input, up to its limit, until node:http reads it. */
   #leave(bytes: Buffer): void {
     const socket = this.#socket;
     socket.off("data", this.#onData).off("end", this.#onEnd).pause();
@@ -82,12 +83,12 @@ class QuickConnection {
   }
 
   /**
-   * What the socket keeps is put together first. node:http reads the connection below the socket, and may go on with that
-   * when it has paused between two pieces that are kept: later bytes would come before the second.
+   * Joins the socket's buffered chunks first. node:http reads from the handle below the socket, and may resume doing so
+   * after a pause between two buffered chunks: later bytes would then overtake the second chunk.
    */
   #handOver(): void {
     const socket = this.#socket;
-    // Without a size, Node.js 26 gives only the first piece.
+    // Without a size, Node.js 26 returns only the first chunk.
     const kept: Buffer | null = socket.read(socket.readableLength);
     if (kept !== null) socket.unshift(kept);
     socket.off("error", ignore);
@@ -96,5 +97,5 @@ class QuickConnection {
   }
 }
 
-/** The socket closes by itself then, and its owner hears of that. */
+/** The socket closes itself after an error, and its owner handles the `close` event. */
 function ignore(): void {}

@@ -1,9 +1,10 @@
 /**
  * @module
- * Reads requests of one shape: whole, for a key or a cached one, and spelled as most clients spell them.
+ * Parses the requests that the fast path supports: complete, for a key or a cached value, and in the form that most
+ * clients send.
  *
- * This judges nothing: whatever has another shape is left to node:http, which may take it or refuse it. So it must give
- * only requests that node:http takes, too, and read them in the same way.
+ * It rejects nothing: any other input goes to node:http, which accepts or rejects it. So it must return only requests
+ * that node:http accepts too, and parse them identically.
  */
 
 import type { Socket } from "node:net";
@@ -18,9 +19,9 @@ export interface QuickRequest {
   readonly httpVersionMajor: 1;
   readonly httpVersionMinor: 1;
   readonly socket: Socket;
-  /** Nothing of it is on its way. */
+  /** The request has fully arrived. */
   readonly complete: true;
-  /** Its memory holds the head, too, and is used by nobody else. */
+  /** Its buffer also holds the headers, and is not shared with anything else. */
   readonly body: Uint8Array;
 }
 
@@ -31,7 +32,7 @@ const headEnd = "\r\n\r\n";
 /** Visible characters. A `#` has no place in a target. */
 const requestLine = /^(GET|HEAD|PUT|DELETE) (\/(?:key|_geecache)\/[!"$-~]+) HTTP\/1\.1$/;
 
-/** Reads the requests of one connection. Most clients send the same fields each time, which are parsed only once. */
+/** Reads the requests of one connection. Most clients send the same headers each time, which are parsed only once. */
 export class RequestReader {
   readonly #socket: Socket;
   readonly #headBytesMax: number;
@@ -43,13 +44,13 @@ export class RequestReader {
     this.#headBytesMax = Math.min(headBytesMax, headerBytesMax);
   }
 
-  /** Undefined when `bytes` are not exactly one request of that shape. */
+  /** Returns undefined unless `bytes` is exactly one supported request. */
   read(bytes: Buffer): QuickRequest | undefined {
     const text = bytes.toString("latin1", 0, this.#headBytesMax);
     const lineLength = text.indexOf(lineEnd);
     const headLength = text.indexOf(headEnd, lineLength);
     if (lineLength < 0 || headLength < 0) return undefined;
-    // Strings of their own: a part of `text` would keep all of it in memory, and handlers keep parts.
+    // Decode separate strings: handlers keep them, and a slice of `text` would retain all of it.
     const [, method, url] = requestLine.exec(bytes.toString("latin1", 0, lineLength)) ?? [];
     if (method === undefined || url === undefined) return undefined;
     const fields = this.#fieldsIn(bytes.toString("latin1", lineLength + lineEnd.length, headLength));

@@ -7,8 +7,8 @@ import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import type { Exchange } from "../exchange/exchange.ts";
 
 /**
- * The id of this node's cluster. Null while the node is founding one: it may only have lost its directory, and clients must
- * not take that for a replaced cluster.
+ * The id of this node's cluster. Null while the node is bootstrapping one: it may only have lost its directory, and
+ * clients must not take that for a replaced cluster.
  */
 export type CurrentClusterId = () => string | null;
 

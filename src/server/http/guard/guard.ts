@@ -1,10 +1,10 @@
 /**
  * @module
- * Keeps browsers out: which `Host` and `Origin` a request may come with.
+ * Keeps browsers out by validating a request's `Host` and `Origin`.
  *
  * A page of any site can make its visitor's browser send requests to addresses that only the visitor reaches. If the
- * site points a name of its own at such an address (DNS rebinding), `Host` shows it. A request from another site shows
- * itself by `Origin` or `Sec-Fetch-Site`.
+ * site points its own name at such an address (DNS rebinding), `Host` shows it. `Origin` or `Sec-Fetch-Site` reveals a
+ * cross-site request.
  */
 
 import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
@@ -16,15 +16,15 @@ import type { PortTls } from "../../../base/tls/mode.ts";
 import type { Exchange } from "../exchange/exchange.ts";
 import type { HttpRequest } from "../exchange/message.ts";
 
-/** The name without the dot that may end it, and the port with its colon. */
+/** Captures the name without a trailing dot, and the port with its colon. */
 const hostForm = /^(\[[0-9a-f:.]+\]|[^:/?#@[\]\s]+?)\.?(:\d{1,5})?$/;
 /** Load balancers and orchestrators put any name into the Host of their probes. */
 const probePath = /^\/(?:livez|readyz)(?:\?|$)/;
 
 export interface GuardOptions {
-  /** Names, with or without a port, that this node answers to besides the loopback names. */
+  /** Host names, with or without a port, that this node accepts besides the loopback names. */
   readonly allowedHosts: readonly string[];
-  /** Of this port. Over TLS, the node answers to the names of its certificate too. */
+  /** The HTTP port's TLS settings. Over TLS, the names in the certificate are accepted too. */
   readonly tls: PortTls;
   /** Origins that may call from a browser, exactly as browsers send them. */
   readonly corsOrigins: readonly string[];
@@ -40,7 +40,7 @@ export class Guard {
   readonly #allowedHosts: ReadonlySet<string>;
   readonly #corsOrigins: ReadonlySet<string>;
   #certificateHosts: ReadonlySet<string> = new Set();
-  /** The last Host that was taken for its name, on any address: nearly every request repeats it. */
+  /** The last Host that was accepted by name, which holds on any address. Nearly every request repeats it. */
   #knownHost = "";
 
   constructor(options: GuardOptions) {
@@ -54,8 +54,7 @@ export class Guard {
   }
 
   /**
-   * Throws BAD_REQUEST, WRONG_HOST or FORBIDDEN. Gives the origin that the answer's CORS fields must name, empty
-   * when there is none.
+   * Throws BAD_REQUEST, WRONG_HOST or FORBIDDEN. Returns the origin for the response's CORS headers; empty for none.
    */
   admit(request: GuardedRequest): string {
     this.#checkHost(request);
@@ -79,14 +78,14 @@ export class Guard {
       this.#knownHost = host;
       return;
     }
-    // A browser that was sent here by a name of somebody else's has ended the connection before it asked.
+    // With a rebound name, a browser fails certificate verification before it sends a request.
     if (request.socket.encrypted === true && this.#certificateHosts.has(name)) return;
-    // An address as a number is no name that a site could point elsewhere. On loopback nobody needs another one.
+    // An IP address cannot be rebound. On loopback, no client needs any other address.
     const isOutside = !isLoopback(request.socket.localAddress ?? "127.0.0.1");
     if (isOutside && (isIP(address) !== 0 || probePath.test(request.url ?? ""))) return;
     throw new BalsaError(
       "WRONG_HOST",
-      `this node does not answer to the name ${name.slice(0, 100)}; --allowed-host can name it`,
+      `this node does not accept the host name ${name.slice(0, 100)}; --allowed-host can name it`,
     );
   }
 
@@ -112,7 +111,7 @@ function countHosts(rawHeaders: readonly string[]): number {
   return hosts;
 }
 
-/** As names are compared: in lower case, without the dot that may end a name. */
+/** Normalises a host for comparison: lower case, without a trailing dot. */
 function plainHost(host: string): string {
   const lower = host.toLowerCase();
   const [, name, port = ""] = hostForm.exec(lower) ?? [];
@@ -127,7 +126,7 @@ export function isPreflight(request: HttpRequest): boolean {
   return request.method === "OPTIONS" && request.headers["access-control-request-method"] !== undefined;
 }
 
-/** The guard has let the origin pass; without one there is nothing to allow. */
+/** The guard has already accepted the origin. Without an origin there is nothing to allow. */
 export function answerPreflight(exchange: Exchange): void {
   if (exchange.origin === "") {
     exchange.refuse("FORBIDDEN", "no origin is named that --cors-origin allows");

@@ -1,7 +1,7 @@
 /**
  * @module
- * Whether a member is reached by `http://` or `https://`. Members are known by `host:port` alone, and while a cluster
- * changes to TLS node by node they differ, so the member's own port is asked.
+ * Detects whether a member uses `http://` or `https://`. The configuration has only `host:port`, and members differ
+ * while a cluster migrates to TLS, so the member's port is probed.
  */
 
 import { type RequestOptions, request as requestPlain } from "node:http";
@@ -12,10 +12,10 @@ import { parseDialledAddress } from "../../../base/address/address.ts";
 
 export type Scheme = "http" | "https";
 
-/** A member that was restarted may take another scheme than before. */
+/** How long a result is cached: a restarted member may use another scheme. */
 const knownMsMax = 10_000;
 const askMsMax = 500;
-/** What OpenSSL says of it. */
+/** OpenSSL's errors for a peer that does not use TLS. */
 const notTls = /wrong version number|packet length too long|record layer failure/;
 /** More than the members of any cluster. */
 const addressesMax = 100;
@@ -28,7 +28,10 @@ interface Known {
 export class Schemes {
   readonly #known = new Map<string, Known>();
 
-  /** The one that the client of `socket` uses if the member takes it or does not answer, otherwise the other one. */
+  /**
+   * Resolves with the client's own scheme if the member accepts it or does not respond, and otherwise with the other
+   * one.
+   */
   for(address: string, socket: Socket): Promise<Scheme> {
     const wanted: Scheme = socket instanceof TLSSocket ? "https" : "http";
     const nowMs = performance.now();
@@ -45,12 +48,12 @@ function otherOf(scheme: Scheme): Scheme {
   return scheme === "http" ? "https" : "http";
 }
 
-/** Whether somebody answers there, and not in this scheme. Never rejects. */
+/** Whether a server responds at that address, but does not accept this scheme. The promise never rejects. */
 function isRefused(scheme: Scheme, address: string): Promise<boolean> {
   const to = parseDialledAddress(address);
   if (to === null) return Promise.resolve(false);
   return new Promise((resolve) => {
-    // Nothing secret is sent, so whose certificate it is does not matter.
+    // Nothing secret is sent, so the certificate need not be verified.
     const options: RequestOptions & { readonly rejectUnauthorized: boolean } = {
       ...to,
       path: "/livez",
@@ -63,7 +66,7 @@ function isRefused(scheme: Scheme, address: string): Promise<boolean> {
       // 503 is the response of a node with a hung actor: it does accept this scheme.
       resolve(scheme === "http" && answer.statusCode !== 200 && answer.statusCode !== 503);
     });
-    // A port without TLS answers a handshake in words, which are no TLS.
+    // A port without TLS responds to a handshake in plain text.
     request.on("error", (error: NodeJS.ErrnoException) => resolve(notTls.test(error.message)));
     request.end();
   });

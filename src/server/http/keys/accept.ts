@@ -1,16 +1,19 @@
 /**
  * @module
- * `Accept`: which representation a request prefers (RFC 9110, section 12.5.1).
+ * Parses `Accept` to find the representation that a request prefers (RFC 9110, section 12.5.1).
  *
- * node:http joins several lines of the field with commas. Parameters other than the weight do not count, so a comma in
- * quotes only makes parts that name no type.
+ * node:http joins repeated headers with commas. Parameters other than the weight are ignored, so a quoted comma only
+ * produces parts that match no type.
  */
 
-/** How precisely a range names a type: by name, by its kind as in `application/*`, or with all others. */
+/**
+ * How specifically a media range matches a type: exactly, by its top-level type as in `application/*`, or as a full
+ * wildcard.
+ */
 const precisions = { named: 3, kind: 2, any: 1, none: 0 } as const;
 
 interface Preference {
-  /** 0: not acceptable; 1: gladly. */
+  /** From 0 (not acceptable) to 1 (most preferred). */
   readonly weight: number;
   readonly precision: number;
 }
@@ -18,7 +21,9 @@ interface Preference {
 const [json, bytes, lines] = ["application/json", "application/octet-stream", "application/x-ndjson"];
 const weightForm = /^\s*q\s*=\s*([01](?:\.\d{0,3})?)\s*$/i;
 
-/** Whether reads of a key are to be answered with the record; remembers the last field, since a client's are the same. */
+/**
+ * Decides whether a key read returns the JSON record. Caches the last header, since a client always sends the same one.
+ */
 export class RecordPreference {
   #accept = "*/*";
   #isRecord = false;
@@ -31,14 +36,14 @@ export class RecordPreference {
   }
 }
 
-/** Whether a listing is to be streamed: only where the field names that type, and wants it no less than JSON. */
+/** Whether to stream a listing: only if the header names NDJSON explicitly, with at least the weight of JSON. */
 export function wantsLines(accept: string | undefined): boolean {
   if (accept === undefined) return false;
   const { weight, precision } = preferenceFor(accept, lines);
   return precision === precisions.named && weight > 0 && weight >= preferenceFor(accept, json).weight;
 }
 
-/** What the most precise range says that matches `type`; of several equal ones the one that wants it most. */
+/** The preference of the most specific range that matches `type`; among equals, the highest weight. */
 function preferenceFor(accept: string, type: string): Preference {
   let found: Preference = { weight: 0, precision: precisions.none };
   for (const part of accept.split(",")) {
@@ -57,7 +62,7 @@ function precisionOf(range: string, type: string): number {
   return range.endsWith("/*") && type.startsWith(range.slice(0, -1)) ? precisions.kind : precisions.none;
 }
 
-/** 1 where none can be read. */
+/** Defaults to 1 if there is no valid weight. */
 function weightIn(parameters: readonly string[]): number {
   for (const parameter of parameters) {
     const weight = weightForm.exec(parameter)?.[1];

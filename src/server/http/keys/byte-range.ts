@@ -1,6 +1,6 @@
 /**
  * @module
- * `Range`: a part of a value, so that a download goes on where it broke off (RFC 9110, section 14).
+ * Parses `Range`, which requests part of a value, for example to resume a download (RFC 9110, section 14).
  */
 
 /** [from, to) */
@@ -9,10 +9,13 @@ export interface ByteRange {
   readonly to: number;
 }
 
-/** One range. Several are answered with the whole value, which the RFC allows. */
+/** Matches a single range. A request for several gets the entire value, which the RFC allows. */
 const rangeForm = /^bytes\s*=\s*(?:(\d{1,15})\s*-\s*(\d{1,15})?|-\s*(\d{1,15}))\s*$/i;
 
-/** The bytes that are asked for of `length`; null when there are none; undefined when the field is to be ignored. */
+/**
+ * The requested range of a value of `length` bytes; null if it is unsatisfiable; undefined if the header must be
+ * ignored.
+ */
 export function parseByteRange(field: string, length: number): ByteRange | null | undefined {
   const found = rangeForm.exec(field);
   if (found === null) return undefined;
@@ -20,7 +23,7 @@ export function parseByteRange(field: string, length: number): ByteRange | null 
   if (suffix !== undefined) {
     const bytes = Math.min(length, Number(suffix));
     if (bytes > 0) return { from: length - bytes, to: length };
-    // Nothing of a value, and all of an empty one: no Content-Range can say the latter.
+    // A suffix of 0 bytes is unsatisfiable. A suffix of an empty value is ignored: no Content-Range can express it.
     return Number(suffix) === 0 ? null : undefined;
   }
   const from = Number(first);

@@ -1,9 +1,9 @@
 /**
  * @module
- * Cursors: where a listing goes on, and what it lists, in text that clients hand back as it is.
+ * Cursors: opaque strings that encode what a listing lists, and where it continues.
  *
- * The bytes behind the base64url: version (1), flags (1), revision (8), digest of the listing's parameters (8), length of
- * `from` (2), `from`, `to`, digest of all that (8). No node remembers a cursor, so any node takes it. The last digest
+ * The bytes inside the base64url: version (1), flags (1), revision (8), digest of the listing's parameters (8), length
+ * of `from` (2), `from`, `to`, digest of all that (8). No node stores cursors, so any node accepts one. The last digest
  * detects accidental changes, not forged cursors.
  */
 
@@ -19,10 +19,10 @@ export interface Listing {
   readonly values: boolean;
 }
 
-/** What is left of a listing. */
+/** The remainder of a listing. */
 export interface Rest extends Listing {
   readonly revision: number;
-  /** `digestOf` the whole listing. */
+  /** The `digestOf` the original listing. */
   readonly digest: Uint8Array;
 }
 
@@ -48,17 +48,17 @@ export function encodeCursor({ range, order, values, revision, digest }: Rest): 
   return bytes.toString("base64url");
 }
 
-/** Throws BAD_REQUEST for everything that `encodeCursor` has not given. */
+/** Throws BAD_REQUEST for any text that `encodeCursor` did not produce. */
 export function decodeCursor(text: string): Rest {
   const bytes = Buffer.from(text, "base64url");
   const content = bytes.subarray(0, -digestBytes);
   const sound =
     bytes.length >= fromAt + digestBytes &&
-    // Base64 has bits to spare at its end, and decoding skips what is none.
+    // Re-encode and compare: base64 has spare trailing bits, and decoding skips invalid characters.
     bytes.toString("base64url") === text &&
     hashOf("cursor", content).equals(bytes.subarray(content.length)) &&
     bytes[0] === version;
-  if (!sound) throw bad("the cursor is not one that this store gave, or it was altered");
+  if (!sound) throw bad("the cursor was not issued by this store, or it was altered");
   const flags = bytes[1] ?? 0;
   const toAt = fromAt + bytes.readUInt16BE(10 + digestBytes);
   return {
@@ -70,7 +70,7 @@ export function decodeCursor(text: string): Rest {
   };
 }
 
-/** The same for the same listing. */
+/** A digest of the listing's parameters: equal listings have equal digests. */
 export function digestOf({ range, order, values }: Listing): Buffer {
   const { from, to } = range;
   const shape = JSON.stringify([from.length, to?.length ?? null, order, values]);

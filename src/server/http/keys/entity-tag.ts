@@ -1,17 +1,17 @@
 /**
  * @module
- * Entity tags (RFC 9110, section 8.8.3): those of this store are the revision of the key's last change, in quotes.
+ * Entity tags (RFC 9110, section 8.8.3). A key's tag is its `modRevision`, in quotes.
  */
 
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 
-/** One tag of a list, with what separates it from the next; empty places in a list do not count. */
+/** One tag of a list, with its separator. Empty list elements are skipped. */
 const listedTag = /\s*(?:,\s*)*(W\/)?"([\x21\x23-\x7e\x80-\xff]*)"\s*(?:,|$)/y;
 const revisionForm = /^[1-9]\d{0,15}$/;
 
 interface EntityTag {
   readonly weak: boolean;
-  /** What stands between the quotes. */
+  /** The text between the quotes. */
   readonly opaque: string;
 }
 
@@ -24,8 +24,8 @@ export function isAnyTag(field: string): boolean {
 }
 
 /**
- * The revisions that the tags of an `If-Match` stand for. Weak tags and those of others match nothing, and are left out.
- * Throws BAD_REQUEST for what is no list of tags, and for an empty one.
+ * The revisions in an `If-Match` header. Weak and foreign tags match nothing, and are omitted. Throws BAD_REQUEST for a
+ * malformed or empty list.
  */
 export function revisionsIn(ifMatch: string): readonly number[] {
   const tags = parseTags("If-Match", ifMatch);

@@ -18,7 +18,7 @@ import { encodeCursor } from "./cursor.ts";
 import { type ListQuery, pageItemsDefault, parseListQuery } from "./list-query.ts";
 import { Page } from "./page.ts";
 
-/** A moment of the state is kept no longer than this: disk space goes with it. */
+/** The longest that a stream holds its read view, which pins disk space. */
 const streamMsMax = 30 * 60 * 1000;
 
 export function listKeys({ service, options, pages }: Context, call: ExchangeCall, target: Target): void {
@@ -63,7 +63,7 @@ function encodeItem(item: KeyItem): string {
   return itemText(item.key, item);
 }
 
-/** What of the listing follows its item `last`. */
+/** The query for the rest of the listing, after the item `last`. */
 function restOf(query: ListQuery, last: KeyItem): ListQuery {
   const { range, order } = query;
   const rest = order === "asc" ? { ...range, from: successorOf(last.key) } : { ...range, to: last.key };

@@ -13,9 +13,9 @@ import { percentDecode } from "../../parse/percent.ts";
 const prefix = "/key/";
 
 /**
- * The key that a path names, which begins with `/key/`. Characters of `path` are bytes (latin1), as node:http gives them.
+ * The key in a path that starts with `/key/`. The characters of `path` are bytes (latin1), as node:http provides them.
  *
- * Throws BAD_REQUEST for an empty or too long key and for a `%` without two hexadecimal digits behind it.
+ * Throws BAD_REQUEST for an empty or oversized key, and for a `%` that is not followed by two hexadecimal digits.
  */
 export function keyIn(path: string, keyBytesMax: number): Uint8Array {
   const key = percentDecode(path.slice(prefix.length));
@@ -28,7 +28,7 @@ export function keyIn(path: string, keyBytesMax: number): Uint8Array {
   return key;
 }
 
-/** Of queries and of JSON objects alike. */
+/** The same names are used in queries and in JSON bodies. */
 export const rangeParameters: readonly string[] = [
   "prefix",
   "prefixBase64",
@@ -42,7 +42,10 @@ export function namesRange(fields: Fields): boolean {
   return rangeParameters.some((name) => fields.has(name));
 }
 
-/** The keys that `prefix`, or `start` (inclusive) and `end` (exclusive), name; all keys when nothing does. Throws BAD_REQUEST. */
+/**
+ * The range given by `prefix`, or by `start` (inclusive) and `end` (exclusive); all keys if none is given. Throws
+ * BAD_REQUEST.
+ */
 export function rangeIn(fields: Fields, keyBytesMax: number): KeyRange {
   const [prefix, from, to] = [fields.bytes("prefix"), fields.bytes("start"), fields.bytes("end")];
   for (const edge of [prefix, from, to]) if (edge !== undefined) checkedKey(edge, keyBytesMax);

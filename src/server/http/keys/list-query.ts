@@ -1,6 +1,6 @@
 /**
  * @module
- * What `GET /keys` asks for.
+ * Parses the query of `GET /keys`.
  */
 
 import { rangeLimitMax } from "../../../kv/limits.ts";
@@ -12,13 +12,13 @@ import { rangeIn, rangeParameters } from "./key.ts";
 
 export interface ListQuery extends Listing {
   readonly level: Level;
-  /** Undefined: the present one. */
+  /** Undefined for the current revision. */
   readonly revision: number | undefined;
-  /** Of items in one answer; undefined when the query does not say. */
+  /** Maximum items in one response; undefined if the query omits it. */
   readonly limit: number | undefined;
-  /** `digestOf` the whole listing, of which this is all or the rest. */
+  /** The `digestOf` the original listing, which a cursor may continue. */
   readonly digest: Uint8Array;
-  /** Whether it goes on from a cursor. */
+  /** Whether the query continues from a cursor. */
   readonly continues: boolean;
 }
 
@@ -26,7 +26,7 @@ const listingParameters: readonly string[] = [...rangeParameters, "order", "valu
 const listParameters: readonly string[] = [...levelParameters, ...listingParameters, "revision", "limit", "cursor"];
 const orders = ["asc", "desc"] as const;
 
-/** Items of a page when the query does not say. */
+/** The default page size, in items. */
 export const pageItemsDefault = 1000;
 
 /** Throws BAD_REQUEST. */

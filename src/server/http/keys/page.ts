@@ -1,6 +1,6 @@
 /**
  * @module
- * Pages of listings: JSON that is put together a little at a time, within a bound for each and for all together.
+ * Builds the JSON pages of listings incrementally, within a size limit for each page and for all together.
  */
 
 import { ByteBudget } from "../../../base/async/byte-budget.ts";
@@ -8,21 +8,21 @@ import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import type { PageSink } from "../../service/reads.ts";
 import type { Exchange } from "../exchange/exchange.ts";
 
-/** A page ends with the item that brings it there, although it may hold more items. */
+/** A page ends with the item that reaches this size, even if its item limit allows more. */
 const pageBytesMax = 16 * 1024 * 1024;
-/** Of pages that are being made, or that their clients have not taken yet. */
+/** The limit for all pages that are being built or are not fully sent. */
 const pagesBytesMax = 256 * 1024 * 1024;
-/** Text is turned into bytes in pieces of this size. */
+/** Text is encoded in chunks of this size. */
 const pieceLength = 64 * 1024;
 
-/** For all pages of this node. */
+/** Creates the budget that all pages of this node share. */
 export function createPageBudget(): ByteBudget {
   return new ByteBudget(pagesBytesMax);
 }
 
 interface PageEnds {
   readonly revision: number | undefined;
-  /** What the list of items is called. */
+  /** The name of the JSON field that holds the items. */
   readonly name: string;
   /** The cursor of the next page; undefined on the last. */
   readonly rest: string | undefined;
@@ -72,7 +72,7 @@ export class Page<Item> implements PageSink<Item> {
     this.#exchange.sendPieces(200, headers, [Buffer.from(before), ...this.#pieces, Buffer.from(after)]);
   }
 
-  /** Gives back what it holds, unless an answer does. */
+  /** Releases the page's bytes from the budget, unless its response will. */
   close(): void {
     if (!this.#answered) this.#budget.give(this.#bytes);
     this.#pieces.length = 0;
@@ -81,7 +81,7 @@ export class Page<Item> implements PageSink<Item> {
   #cut(): void {
     const piece = Buffer.from(this.#text);
     if (!this.#budget.take(piece.length))
-      throw new BalsaError("OVERLOADED", "too many listings are on their way out of this node");
+      throw new BalsaError("OVERLOADED", "too many listings are being sent by this node");
     this.#text = "";
     this.#bytes += piece.length;
     this.#pieces.push(piece);

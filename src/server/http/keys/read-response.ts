@@ -1,6 +1,6 @@
 /**
  * @module
- * Answers to reads of a key: the value or a part of it, the record in JSON, or that the client has it already.
+ * Responses to key reads: the value, a byte range of it, the JSON record, or 304.
  */
 
 import type { IncomingHttpHeaders } from "node:http";
@@ -14,8 +14,8 @@ import { parseByteRange } from "./byte-range.ts";
 import { isAnyTag, isUnchanged, revisionsIn, tagOf } from "./entity-tag.ts";
 
 /**
- * Value and record share a path and a tag. Caches keep them apart by `Accept`, and ask each time whether what they have
- * is current. `ageMs` is what Balsa-Age-Ms says; below 0 nothing is said.
+ * The value and the record share a path and an ETag. Caches distinguish them by `Accept`, and revalidate on every use.
+ * `ageMs` is sent as Balsa-Age-Ms, unless it is negative.
  */
 export function answerRead(exchange: Exchange, ask: ReadAsk, read: KeyRead, ageMs: number): void {
   const { revision, record } = read;
@@ -37,7 +37,7 @@ interface Found {
   readonly ageMs: number;
 }
 
-/** In the order of RFC 9110, section 13.2.2. */
+/** Evaluates the conditions in the order of RFC 9110, section 13.2.2. */
 function answerOnTerms(exchange: Exchange, found: Found): void {
   const { key, terms, record, revision, ageMs } = found;
   const { isRecord, ifMatch, ifNoneMatch } = terms;
@@ -45,7 +45,7 @@ function answerOnTerms(exchange: Exchange, found: Found): void {
   const headers = ["ETag", tagOf(modRevision), "Vary", "Accept", ...revisionHeaders(revision, ageMs)];
   if (ifMatch !== undefined && !isAnyTag(ifMatch) && !revisionsIn(ifMatch).includes(modRevision)) {
     headers.push("Cache-Control", "no-cache");
-    exchange.refuse("PRECONDITION_FAILED", `the key stands at revision ${modRevision}`, headers);
+    exchange.refuse("PRECONDITION_FAILED", `the key is at revision ${modRevision}`, headers);
   } else if (ifNoneMatch !== undefined && isUnchanged(ifNoneMatch, modRevision)) {
     headers.push("Cache-Control", "no-cache");
     exchange.send(304, headers, "");
@@ -56,7 +56,7 @@ function answerOnTerms(exchange: Exchange, found: Found): void {
   }
 }
 
-/** The part that `Range` names, or the whole value. `headers` are those of a part, and are extended. */
+/** Sends the requested byte range, or the entire value. `headers` is for a partial response, and is modified. */
 function answerValue(exchange: Exchange, { terms, record, revision, ageMs }: Found, headers: string[]): void {
   const { range, ifRange } = terms;
   const { modRevision, value } = record;
@@ -74,7 +74,7 @@ function answerValue(exchange: Exchange, { terms, record, revision, ageMs }: Fou
   exchange.send(206, headers, value.subarray(part.from, part.to));
 }
 
-/** The one answer that has to be made fast: a list in one piece, of exactly its size. */
+/** The hot path: builds the headers as one array literal of the exact size. */
 function valueHeaders(record: KeyRecord, revision: number, ageMs: number): string[] {
   const length = String(record.value.length);
   const tag = tagOf(record.modRevision);
@@ -103,7 +103,7 @@ function valueHeaders(record: KeyRecord, revision: number, ageMs: number): strin
       ];
 }
 
-/** Conditions, and what of which representation; fields as the request has them. */
+/** The conditional and range headers, unparsed, and the requested representation. */
 export interface ReadTerms {
   /** The record in JSON instead of the value. */
   readonly isRecord: boolean;
@@ -114,7 +114,7 @@ export interface ReadTerms {
 }
 
 export interface ReadAsk extends GetOptions {
-  /** Undefined: the whole value, whatever it is. */
+  /** Undefined for an unconditional read of the entire value. */
   readonly terms: ReadTerms | undefined;
 }
 
@@ -132,9 +132,10 @@ export function parseReadTerms(headers: IncomingHttpHeaders, isRecord: boolean):
 }
 
 /**
- * Whether a cache may have added the tags. It may send those of every representation that it has (RFC 9111, section 4.1),
- * as Chromium does, and takes 304 for leave to use them. A record has the tag of its value and is never in a cache: asked
- * for a record, a browser that was told 304 would give its page the value. Programs that send tags themselves are told.
+ * Whether a cache may have added the `If-None-Match` tags. A cache may send the tags of every representation that it
+ * has (RFC 9111, section 4.1), as Chromium does, and takes 304 as permission to use them. A record has its value's tag
+ * and is never cached, so a browser that requested the record and got 304 would use the value instead. Programs that
+ * send tags themselves do get 304.
  */
 function comesFromCache({ via, "user-agent": agent }: IncomingHttpHeaders): boolean {
   return via !== undefined || (agent?.startsWith("Mozilla/") ?? false);

@@ -1,13 +1,13 @@
 /**
  * @module
- * Ids of leases: whole numbers that clients are given as text.
+ * Lease ids: integers that clients see as strings.
  */
 
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 
 const form = /^[1-9]\d{0,15}$/;
 
-/** Throws LEASE_NOT_FOUND for what no lease can be called, BAD_REQUEST for nothing at all. */
+/** Throws LEASE_NOT_FOUND for a malformed id, and BAD_REQUEST for an empty one. */
 export function parseLeaseId(text: string): number {
   if (text === "") throw new BalsaError("BAD_REQUEST", "the id of the lease is empty");
   const leaseId = form.test(text) ? Number(text) : Number.NaN;

@@ -1,6 +1,6 @@
 /**
  * @module
- * Leases: granted, kept alive, shown and ended.
+ * Lease requests: grant, keep-alive, get, list and revoke.
  */
 
 import type { Operation } from "../../../kv/command.ts";
@@ -54,7 +54,7 @@ export function getLease({ service }: Context, call: ExchangeCall, { id, query }
   exchange.kind = "list";
 }
 
-/** In pages, by the order of their ids: a lease for a key alone is one of them. */
+/** Lists leases in pages, ordered by id. Includes those created for a single key's TTL. */
 export function listLeases({ service, pages }: Context, call: ExchangeCall, { query }: Target): void {
   const exchange = call.request;
   refuseFields(exchange.request.headers, conditionFields);
@@ -102,15 +102,15 @@ function answerLease(exchange: Exchange, revision: number, result: Result): void
   }
 }
 
-/** The lease that a page ended with; 0 for the first page. */
+/** The id of the previous page's last lease; 0 for the first page. */
 function afterCursor(cursor: string | undefined): number {
   if (cursor === undefined) return 0;
   const leaseId = /^[1-9]\d{0,15}$/.test(cursor) ? Number(cursor) : Number.NaN;
   if (Number.isSafeInteger(leaseId)) return leaseId;
-  throw bad("the cursor is not one that this store gave");
+  throw bad("the cursor was not issued by this store");
 }
 
-/** As it stands in the path. */
+/** Parses a lease id from a path segment. */
 function leaseIdIn(id: string): number {
   const decoded = percentDecode(id);
   if (decoded === undefined) throw bad("a % in the path is not followed by two hexadecimal digits");

@@ -1,26 +1,29 @@
 /**
  * @module
- * What a watch's stream is made of (the HTML standard's event streams): changes, signs of life, the last words to a
- * reader that is too slow.
+ * Encodes the server-sent events of a watch (HTML standard): changes, progress notifications, and the final event for a
+ * client that lags.
  */
 
 import type { KeyChange } from "../../../kv/state-view.ts";
 import { itemObject, textOrBase64 } from "../../parse/item-json.ts";
 import { type ChangeEncoder, type ChangeEvent, type WatchSink } from "../../service/watch/sink.ts";
 
-/** Milliseconds after which an EventSource comes back when its stream ends. */
+/** Milliseconds after which an EventSource reconnects when its stream ends. */
 const retryMs = 1000;
 
-/** A reader whose watch was ended has so long to take what is left. */
+/** How long a client has to read the remaining events after its watch has ended. */
 const lingerMs = 10_000;
 
 /** What a watch needs of the response that it streams to. */
 export interface EventSink {
-  /** Bytes written that the client's connection has not taken yet. */
+  /** Bytes that were written, but not yet sent. */
   readonly writableLength: number;
-  /** Null while the answer waits behind another of its connection. `setTimeout` cuts it when nothing moves for so long; 0 does not. */
+  /**
+   * Null while the response is pipelined behind another. `setTimeout` closes the socket after that idle time; 0
+   * disables it.
+   */
   readonly socket: { cork(): void; uncork(): void; setTimeout(milliseconds: number): unknown } | null;
-  /** `onTaken` is called once the client's connection has taken them; with an error, when it never will. */
+  /** `onFlushed` is called once the bytes are sent, or with an error if they never will be. */
   write(bytes: Uint8Array, onTaken: (error?: Error | null) => void): unknown;
   end(): unknown;
   destroy(): unknown;
@@ -76,7 +79,7 @@ export class EventStream implements WatchSink {
   }
 
   setStallTimeout(timeoutMs: number): void {
-    // The socket's own time limit sees also a part of one large write being taken.
+    // The socket's own timeout also sees partial progress of one large write.
     this.#output.socket?.setTimeout(timeoutMs);
   }
 
@@ -97,7 +100,7 @@ export class EventStream implements WatchSink {
   }
 
   #write(bytes: Buffer): void {
-    // Left to itself, node:http writes after the turn: the time it takes would be in nobody's slice.
+    // Without corking, node:http defers the write, and its cost would fall outside every time slice.
     const { socket } = this.#output;
     socket?.cork();
     this.#output.write(bytes, this.#onTaken);
@@ -125,14 +128,14 @@ function encodeChange({ revision, key, record, previous }: KeyChange, id: string
 }
 
 /**
- * A sign of life that says how far the stream is. Without it, a watch that was quiet for long would resume from a revision
- * that is compacted by then, or miss what came while it was away.
+ * A keep-alive that reports the stream's position. Without it, a watch that was idle for long would resume from a
+ * revision that is compacted by then, or miss changes made while it was disconnected.
  *
- * First comes a block with an id alone. By the standard it is no event, but an EventSource resumes from it. Then comes an
- * event of its own kind, because the npm package `eventsource` (3 and 4) forgets the id of a block without data. The block
- * comes first, because older clients of Balsa take an unknown event with a new id for a failure.
+ * First comes a block with only an id. By the standard it is not an event, but an EventSource resumes from it. Then
+ * comes a `progress` event, because the npm package `eventsource` (3 and 4) ignores the id of a block without data. The
+ * block comes first, because older Balsa clients treat an unknown event with a new id as a failure.
  *
- * `revision` null: the stream stands in the middle of a command, and the id of its last event tells.
+ * `revision` is null if the stream is in the middle of a revision; the id of its last event then gives the position.
  */
 export function encodeProgress(revision: number | null): Buffer {
   if (revision === null) return Buffer.from(":\n\n");
@@ -140,12 +143,12 @@ export function encodeProgress(revision: number | null): Buffer {
   return Buffer.from(`: ${revision}\nid: ${revision}\n\nid: ${revision}\nevent: progress\ndata: ${data}\n\n`);
 }
 
-/** How each stream begins; see `encodeProgress`. */
+/** The start of every stream; see `encodeProgress`. */
 export function encodeBeginning(revision: number | null): Buffer {
   return Buffer.concat([Buffer.from(`retry: ${retryMs}\n`), encodeProgress(revision)]);
 }
 
-/** Everything up to `revision` has been given. */
+/** The final event of a watch that lags. Everything up to `revision` has been sent. */
 export function encodeLagged(revision: number): Buffer {
   return Buffer.from(`id: ${revision}\nevent: lagged\ndata: ${JSON.stringify({ resume: revision })}\n\n`);
 }

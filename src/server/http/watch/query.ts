@@ -1,6 +1,6 @@
 /**
  * @module
- * What a watch asks for: which keys, and the changes after what.
+ * Parses the options of a watch: its keys, and its start position.
  */
 
 import type { IncomingHttpHeaders } from "node:http";
@@ -13,13 +13,13 @@ import { parseFlag, parseQuery, parseRevision, type QueryParameters } from "../e
 import { namesRange, rangeIn, rangeParameters } from "../keys/key.ts";
 
 export interface WatchQuery extends WatchAsk {
-  /** Whether events carry what the key was before. */
+  /** Whether events include the key's previous record. */
   readonly previous: boolean;
 }
 
 const keyParameters: readonly string[] = ["key", "keyBase64"];
 const watchParameters: readonly string[] = [...keyParameters, ...rangeParameters, "since", "prev", "max-age"];
-/** A node looks once a second whether it still hears a leader. */
+/** A node checks the age of its state only once a second. */
 const maxAgeMsMin = 3_000;
 const eventIdForm = /^(\d{1,16})(?:\.(\d{1,10}))?$/;
 
@@ -54,7 +54,10 @@ function keysIn(fields: Fields, keyBytesMax: number): Pick<WatchAsk, "range" | "
   return { key: null, range };
 }
 
-/** `<revision>` is the end of that command, `<revision>.<n>` its n-th change. What was never given is empty. */
+/**
+ * `<revision>` is the end of that revision, and `<revision>.<n>` its n-th change. Returns null for an absent or empty
+ * id.
+ */
 function parseEventId(field: string | string[] | undefined): ChangePosition | null {
   if (field === undefined || field === "") return null;
   const [, revisionText = "", place] = (typeof field === "string" ? eventIdForm.exec(field) : null) ?? [];

@@ -20,7 +20,7 @@ export function watchKeys({ service, options }: Context, call: ExchangeCall, tar
     const headers = ["Content-Type", "text/event-stream", "Cache-Control", "no-store", "X-Accel-Buffering", "no"];
     const response = exchange.stream([...headers, ...revisionHeaders(revision)]);
     if (response === null) return;
-    // Told to whoever writes to a connection that has just gone; `close` follows.
+    // Writing to a connection that has just closed emits an error; `close` follows.
     response.on("error", () => undefined);
     const watch = start(new EventStream(response, query.previous));
     response.once("close", watch.onClosed);
@@ -30,7 +30,7 @@ export function watchKeys({ service, options }: Context, call: ExchangeCall, tar
 
 /** Calls `listener` when the client has closed its half of the connection. */
 export function onHalfClose(socket: Socket, listener: () => void): void {
-  // A connection ends with its first watch: one that was pipelined behind it is never answered.
+  // A connection closes with its first watch, so one that is pipelined behind it never gets a response.
   if (watchedSockets.has(socket)) return;
   watchedSockets.add(socket);
   if (socket.readableEnded) listener();

@@ -1,6 +1,6 @@
 /**
  * @module
- * The condition of a PUT or DELETE (RFC 9110, section 13.1), as commands can carry it.
+ * Turns the condition of a PUT or DELETE (RFC 9110, section 13.1) into a command's condition.
  */
 
 import type { IncomingHttpHeaders } from "node:http";
@@ -12,7 +12,7 @@ import { successorOf } from "../../../kv/rows/keys.ts";
 import type { Compare, TransactionOperation } from "../../../kv/transaction.ts";
 import { isAnyTag, revisionsIn } from "../keys/entity-tag.ts";
 
-/** A command's condition names one revision at most; more of them are compared by a transaction. */
+/** A command's condition has at most one revision; several need a transaction. */
 export type WriteCondition = Condition | { readonly kind: "modRevisions"; readonly revisions: readonly number[] };
 
 /** Throws BAD_REQUEST. */
@@ -43,12 +43,12 @@ function parseIfMatch(text: string): WriteCondition {
 
 type KeyChange = Extract<TransactionOperation, { kind: "put" | "delete" }>;
 
-/** A command that makes the change if the key stands at one of the revisions when it is executed. */
+/** An operation that makes the change only if the key's `modRevision` is one of `revisions` when it is executed. */
 export function whenAtOneOf(revisions: readonly number[], change: KeyChange): Operation {
   const { key } = change;
   const compares = revisions.map((operand): Compare => ({ key, target: "modRevision", operator: "!=", operand }));
   const present = { from: key, to: successorOf(key) };
-  // A transaction asks whether all compares hold: the key stands at one of the revisions when not all of them differ.
+  // A transaction can only AND its compares. The key is at one of the revisions if not all of them differ.
   return {
     kind: "txn",
     transaction: {
@@ -59,7 +59,7 @@ export function whenAtOneOf(revisions: readonly number[], change: KeyChange): Op
   };
 }
 
-/** What became of a change to one key, also where it was made by `whenAtOneOf`. */
+/** The result of a change to one key, unwrapped if it ran in a `whenAtOneOf` transaction. */
 export function resultOfChange(result: Result): Result {
   if (result.kind !== "txn") return result;
   const [only] = result.results ?? [];

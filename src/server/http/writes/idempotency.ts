@@ -1,6 +1,7 @@
 /**
  * @module
- * `Idempotency-Key` and `Balsa-Session`: what makes a write that is sent again the same write (§8, dissertation §6.3).
+ * `Idempotency-Key` and `Balsa-Session`: the request ids by which a retried write is recognised (§8, dissertation
+ * §6.3).
  */
 
 import { createHash } from "node:crypto";
@@ -13,13 +14,13 @@ const visible = /^[\x21-\x7e]+$/;
 
 const sessionForm = /^([\w-]{16}); *number=([1-9]\d{0,15}); *awaited=([1-9]\d{0,15})$/;
 
-/** How its client names a write: by a key, or by its place in a session, whose id is the key then. */
+/** A client's id for a write: an idempotency key, or a session's id as the key plus a position in that session. */
 export interface WriteName {
   readonly key: string;
   readonly place?: SessionPlace;
 }
 
-/** What the request says of itself; undefined when it is a new one each time that it is sent. */
+/** Returns undefined if the request has no id, so that every retry is a new write. */
 export function parseWriteName(request: HttpRequest): WriteName | undefined {
   const key = parseIdempotencyKey(request);
   const session = request.headers["balsa-session"];
@@ -38,8 +39,8 @@ export function parseWriteName(request: HttpRequest): WriteName | undefined {
 }
 
 /**
- * That of a request that begins a session, which has no place in one. It says so in the same field as all writes after it.
- * Were a proxy to take that field away, it would show here, and not when a write is repeated.
+ * The id of a request that opens a session, and so has no position in one. It must send the same header as the
+ * session's writes. If a proxy strips that header, this request fails, instead of a later retry being applied twice.
  */
 export function parseOpeningName(request: HttpRequest): WriteName | undefined {
   if (request.headers["balsa-session"] !== "new")
@@ -49,14 +50,14 @@ export function parseOpeningName(request: HttpRequest): WriteName | undefined {
 }
 
 const sessionDetail =
-  "Balsa-Session takes the session's id, the number of the write, and the lowest number whose answer is awaited, as in " +
+  "Balsa-Session takes the session's id, the number of the write, and the lowest number whose response is awaited, as in " +
   "HcXk3v0uEmBqY2-d; number=7; awaited=5";
 
 /** The key that the request carries; undefined when it carries none. */
 function parseIdempotencyKey(request: HttpRequest): string | undefined {
   const key = request.headers["idempotency-key"];
   if (key === undefined) return undefined;
-  // node:http joins a repeated field with a comma and a space, which is none of these characters.
+  // node:http joins a repeated header with a comma and a space, and a space is not a visible character.
   if (typeof key === "string" && visible.test(key) && key.length <= idempotencyKeyBytesMax) return key;
   throw new BalsaError(
     "BAD_REQUEST",
@@ -76,15 +77,15 @@ export function idempotencyOf(
 }
 
 /**
- * Of all that decides what a write does: method, path, query, conditions and body. Where it is sent and how long it
- * may take does not count, nor does `redirect`, so that the same write may go to another node.
+ * Hashes everything that decides what a write does: method, path, query, conditions and body. The host, the timeout and
+ * `redirect` are excluded, so that a retry may go to another node.
  */
 function requestHashOf({ method, url = "", headers }: HttpRequest, queryText: string, body: Uint8Array): Uint8Array {
   const mark = url.indexOf("?");
   const path = mark < 0 ? url : url.slice(0, mark);
   const parameters = queryText.split("&").filter((pair) => pair !== "" && !/^redirect(?:=|$)/.test(pair));
   const asked = [method, path, parameters.sort(), headers["if-match"] ?? null, headers["if-none-match"] ?? null];
-  // JSON keeps the parts apart, whatever they hold.
+  // JSON keeps the parts unambiguous, whatever they contain.
   return createHash("sha256")
     .update(JSON.stringify(asked))
     .update("\n")
@@ -93,7 +94,7 @@ function requestHashOf({ method, url = "", headers }: HttpRequest, queryText: st
     .subarray(0, requestHashBytes);
 }
 
-/** Requests that have no use for a name must not seem to obey it. */
+/** Rejects a request id on a request that does not support one, so that it does not appear to be honoured. */
 export function refuseWriteName({ headers }: HttpRequest): void {
   for (const name of ["Idempotency-Key", "Balsa-Session"]) {
     if (headers[name.toLowerCase()] === undefined) continue;

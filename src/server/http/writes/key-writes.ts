@@ -104,13 +104,13 @@ function putOf(key: Uint8Array, value: Uint8Array, { leaseId, ttlMs }: Life, con
   return { kind: "put", key, value, leaseId, ttlMs, condition };
 }
 
-/** How long a key lives. */
+/** A key's lease or time to live. */
 interface Life {
   readonly leaseId: number;
   readonly ttlMs?: number;
 }
 
-/** `?ttl=`, `?lease=`, or for ever. */
+/** Parses `?ttl=` or `?lease=`. With neither, the key never expires. */
 function lifeIn(parameters: QueryParameters): Life {
   if (parameters.size === 0) return { leaseId: 0 };
   const [ttlMs, lease] = [Fields.ofQuery(parameters).ttl("ttl"), parameters.get("lease")];

@@ -8,7 +8,7 @@ import type { KeyValue } from "../../../kv/command.ts";
 import { bad, encodeText, shown } from "../../parse/fields.ts";
 import { parseJsonObject } from "../../parse/json-text.ts";
 
-/** Keys of one `POST /key`: every node applies them in one go, and does nothing else meanwhile. */
+/** Maximum keys in one `POST /key`: every node applies them in one step, which blocks its store. */
 const pairsMax = 10_000;
 
 export interface PairLimits {

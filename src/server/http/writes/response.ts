@@ -1,6 +1,6 @@
 /**
  * @module
- * Answers to writes of keys: what they did, or why they did nothing.
+ * Responses to key writes: their result, or why they changed nothing.
  */
 
 import { unreachable } from "../../../base/errors/assert.ts";
@@ -24,8 +24,8 @@ export function answerWrite(exchange: Exchange, revision: number, result: Result
     case "compacted":
       return exchange.json(200, { compactedRevision: result.compactedRevision }, headers);
     case "txn":
-      // Sent again under an Idempotency-Key: where the key stood was too long to be remembered.
-      return exchange.refuse("PRECONDITION_FAILED", "the key stood at none of these revisions", headers);
+      // A retry with an Idempotency-Key: the result, with the key's revision, was too large to store.
+      return exchange.refuse("PRECONDITION_FAILED", "the key was at none of these revisions", headers);
     case "conditionFailed":
     case "leaseNotFound":
     case "leaseFull":
@@ -56,7 +56,7 @@ export function answerDeletedRange(exchange: Exchange, revision: number, result:
   else answerRefusal(exchange, result, headers);
 }
 
-/** Answers a refusal as its kind says; anything else as the failure of this node. `headers` is extended. */
+/** Sends the error for a rejected command, or INTERNAL for any other result. Modifies `headers`. */
 export function answerRefusal(exchange: Exchange, result: Result, headers: string[]): void {
   if (result.kind === "conditionFailed" && result.modRevision > 0) headers.push("ETag", `"${result.modRevision}"`);
   const [code, detail] = errorOfResult(result, exchange.request.headers["balsa-session"] !== undefined);

@@ -1,6 +1,6 @@
 /**
  * @module
- * `POST /session`: begins a write session, in which a client numbers its writes.
+ * `POST /session`: opens a write session, in which a client numbers its writes.
  */
 
 import { randomBytes } from "node:crypto";
@@ -31,7 +31,7 @@ function sendSession(exchange: Exchange, revision: number, result: Result): void
   exchange.json(201, { id: Buffer.from(result.sessionId).toString("latin1") }, headers);
 }
 
-/** In characters that a header takes as they are, 6 random bits each. */
+/** A random id in base64url, which is safe in a header and has 6 bits per character. */
 function freshId(): Uint8Array {
   return Buffer.from(randomBytes((sessionIdBytes / 4) * 3).toString("base64url"), "latin1");
 }

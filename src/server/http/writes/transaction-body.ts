@@ -1,6 +1,6 @@
 /**
  * @module
- * The body of `POST /txn`: compares, and what is done when they hold or do not.
+ * Parses the body of `POST /txn`: compares, and the operations for success and failure.
  */
 
 import { comparesMax, operationsMax, rangeLimitMax } from "../../../kv/limits.ts";
@@ -25,11 +25,11 @@ const orders = ["asc", "desc"] as const;
 const keyFields = ["key", "keyBase64"];
 const operations = ["put", "get", "range", "delete", "txn"] as const;
 
-/** Throws BAD_REQUEST, also for what is over the bounds of a transaction, and VALUE_TOO_LARGE. */
+/** Throws BAD_REQUEST, also for a transaction that exceeds a limit, and VALUE_TOO_LARGE. */
 export function parseTransaction(body: Uint8Array, limits: PairLimits): Transaction {
   const transaction = new TransactionParser(limits).parse(parseJsonObject(body), "the body", 0);
   if (changesKeyTwice(transaction))
-    throw bad("the transaction changes a key twice: along one way through it each key is put or deleted at most once");
+    throw bad("the transaction changes a key twice: on any path through it, each key is put or deleted at most once");
   return transaction;
 }
 
@@ -42,7 +42,7 @@ class TransactionParser {
     this.#limits = limits;
   }
 
-  /** `what` is where it stands in the body, for the words of a refusal. */
+  /** `what` is its path in the body, for error messages. */
   parse(value: unknown, what: string, depth: number): Transaction {
     if (depth > nestedMax) throw bad(`transactions are nested more than ${nestedMax} deep`);
     const fields = Fields.of(value, what, ["if", "then", "else"]);
@@ -59,7 +59,7 @@ class TransactionParser {
     };
   }
 
-  /** Before they are looked at: there may be very many. */
+  /** Checks the number of operations before they are parsed, since there may be very many. */
   #counted(operations: readonly unknown[]): readonly unknown[] {
     this.#operations += operations.length;
     if (this.#operations > operationsMax) throw bad(`the transaction has more than ${operationsMax} operations`);

@@ -1,6 +1,6 @@
 /**
  * @module
- * `POST /txn`: as a command when it may change something, else as a read.
+ * `POST /txn`: runs as a command if it may change something, and otherwise as a read.
  */
 
 import type { Result, TransactionResult } from "../../../kv/result.ts";

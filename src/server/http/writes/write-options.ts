@@ -1,6 +1,6 @@
 /**
  * @module
- * What all writes have in common: how long they may take, where they are sent, and what makes them the same again.
+ * The options that all writes share: timeout, redirect and request id.
  */
 
 import type { WriteOptions } from "../../service/dispatcher.ts";
@@ -10,12 +10,12 @@ import type { HttpRequest } from "../exchange/message.ts";
 import { parseFlag, parseQuery, type QueryParameters } from "../exchange/query.ts";
 import { idempotencyOf, parseWriteName, type WriteName } from "./idempotency.ts";
 
-/** Of writes without a condition on one key. */
+/** The headers that a write rejects unless it supports a condition on one key. */
 export const unconditionalFields: readonly string[] = ["if-match", "if-none-match", "balsa-min-revision"];
 
 export interface WriteAsk {
   readonly redirect: boolean;
-  /** Undefined when a repeat is to be executed again. */
+  /** The request id; undefined if a retry is executed again. */
   readonly name: WriteName | undefined;
   readonly queryText: string;
 }
@@ -25,7 +25,7 @@ export const writeParameters: readonly string[] = ["redirect"];
 
 const emptyBody = new Uint8Array(0);
 
-/** `refused` are header fields that this write has no use for. Throws BAD_REQUEST. */
+/** `unsupported` lists the headers that this write rejects. Throws BAD_REQUEST. */
 export function parseWriteAsk(
   { request: exchange }: ExchangeCall,
   queryText: string,

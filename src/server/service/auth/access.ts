@@ -17,7 +17,7 @@ import { type Grant, TokenTable } from "./token-table.ts";
 /** A class of operations. `data` needs the permissions of the keys that the operation names. */
 export type Scope = "observe" | "admin" | "data";
 
-/** Calls `onCaughtUp` once this node has applied everything that was answered anywhere before now; else refuses. */
+/** Calls `onCaughtUp` once this node has applied every write acknowledged before now, or rejects the request. */
 export type CatchUp = (call: Call, onCaughtUp: () => void) => void;
 
 /** The state that all calls are checked against. */
@@ -34,7 +34,7 @@ interface AuthState {
  */
 class Call<Request extends ServiceRequest = ServiceRequest> {
   readonly request: Request;
-  /** The token that it was sent with; undefined where it needs none. */
+  /** The request's token; undefined if it needs none. */
   readonly grant: Grant | undefined;
   /** The node whose certificate authenticated it; empty for any other request. */
   readonly node: string;
@@ -74,7 +74,10 @@ class Call<Request extends ServiceRequest = ServiceRequest> {
     if (!isAllowed(action, grant.token.rights)) throw new BalsaError("FORBIDDEN", forbiddenDetail(grant, action));
   }
 
-  /** A node that has lost touch with its leader serves no read for a token that may be revoked by now. */
+  /**
+   * Throws NO_LEADER for a request with a token if this node has lost contact with its leader: the token may have been
+   * revoked.
+   */
   requireCurrent(): void {
     if (this.grant !== undefined) this.#requireFresh("tokens");
   }
@@ -143,7 +146,7 @@ export class Access {
       if (node !== undefined) return undefined;
       throw new BalsaError(
         "UNAUTHENTICATED",
-        "this cluster takes requests with a token: Authorization: Bearer <token>",
+        "this cluster requires a token: Authorization: Bearer <token>",
       );
     }
     const credential = Credential.of(connection, authorization);
@@ -205,8 +208,9 @@ export class Access {
   }
 
   /**
-   * To be asked once the node knows the cluster's tokens. Without any, it would shut everybody out, so it ends. One that may
-   * make others can be over or revoked: for that, the programs that have theirs are not to lose the node when it restarts.
+   * Call once the node has loaded the cluster's tokens. If tokens are required and there are none, it would lock out
+   * every client, so this throws. A missing admin token is only a warning: it may have expired or been revoked, and
+   * clients with valid tokens must not lose the node when it restarts.
    */
   requireTokens(): void {
     const { backend, options, tokens } = this.#state;
@@ -221,7 +225,7 @@ const noTokens =
   "tokens are required, and there is none: start with --tokens accepted, run balsa token create NAME --admin --data DIRECTORY, " +
   "then start with --tokens required";
 const noAdmin =
-  "no valid token may make others: run balsa token create NAME --admin --data DIRECTORY with this node's directory";
+  "no valid token may create others: run balsa token create NAME --admin --data DIRECTORY with this node's directory";
 
 function isRevoked(backend: Backend, node: string): boolean {
   return backend.revokedNodes()?.includes(node) ?? false;
@@ -237,7 +241,7 @@ function revokedCertificate(node: string): BalsaError {
 }
 
 function wrongToken(): BalsaError {
-  return new BalsaError("UNAUTHENTICATED", "the token is not known, is over, or was revoked");
+  return new BalsaError("UNAUTHENTICATED", "the token is unknown, has expired, or was revoked");
 }
 
 /** The longest delay before an expired token is noticed. */

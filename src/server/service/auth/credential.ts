@@ -1,6 +1,6 @@
 /**
  * @module
- * What a request says in `Authorization`, hashed once a connection.
+ * The secret in a request's `Authorization` header, hashed once per connection.
  */
 
 import { createHash } from "node:crypto";
@@ -14,7 +14,7 @@ const last = new WeakMap<object, Credential>();
 export class Credential {
   /** SHA-256 of the secret. */
   readonly hash: Buffer;
-  /** What the token table found for it, and when. */
+  /** Caches the result of the lookup in the token table, with the table's version. */
   found: { readonly version: number; readonly grant: unknown } | undefined = undefined;
   readonly #header: string;
 
@@ -23,7 +23,7 @@ export class Credential {
     this.hash = createHash("sha256").update(secretIn(header)).digest();
   }
 
-  /** That of the last request on the connection, if it said the same. */
+  /** Reuses the credential of the connection's previous request if the header is the same. */
   static of(connection: object, header: string): Credential {
     const known = last.get(connection);
     if (known !== undefined && isSameSecret(known.#header, header)) return known;
@@ -33,7 +33,10 @@ export class Credential {
   }
 }
 
-/** A token as `Bearer`, or as the password of `Basic`. What is neither is a secret that nobody has. */
+/**
+ * Extracts the token from `Bearer`, or from the password of `Basic`. Any other header yields a secret that matches no
+ * token.
+ */
 function secretIn(header: string): string {
   const [, scheme = "", value = ""] = form.exec(header) ?? [];
   if (scheme.toLowerCase() !== "basic") return value;

@@ -14,7 +14,7 @@ import type { Grant } from "./token-table.ts";
 
 const keyCharsMax = 200;
 
-/** `asked` is a request that the token may not make. */
+/** `accessRequest` must be one that the token is denied. */
 export function forbiddenDetail({ name, token }: Grant, asked: Asked): string {
   return `the token ${JSON.stringify(name)} lacks ${missingFor(asked, token.rights)}`;
 }

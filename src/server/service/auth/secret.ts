@@ -5,11 +5,11 @@
 
 import { randomBytes } from "node:crypto";
 
-/** What every secret begins with, so that scanners of code and logs find one that got there. */
+/** The prefix of every secret, so that scanners of code and logs can find leaked ones. */
 const start = "balsa_";
 const form = /balsa_[\w-]{43}/;
 
-/** 256 random bits behind `start`. */
+/** The prefix, followed by 256 random bits. */
 export function makeSecret(): string {
   return `${start}${randomBytes(32).toString("base64url")}`;
 }
@@ -19,7 +19,7 @@ export function containsSecret(text: string): boolean {
   return form.test(text);
 }
 
-/** In a time that does not tell how much of it is the same: a proxy may send several clients' requests on one connection. */
+/** Runs in constant time for equal lengths, because a proxy may send several clients' requests on one connection. */
 export function isSameSecret(one: string, other: string): boolean {
   if (one.length !== other.length) return false;
   let difference = 0;

@@ -15,14 +15,14 @@ import type { Credential } from "./credential.ts";
 /** A token that a request was sent with. */
 export interface Grant {
   readonly name: string;
-  /** `Setting.index`: tells it from an earlier or later one of that name. */
+  /** `MetadataItem.index`, which distinguishes it from an earlier or later token of the same name. */
   readonly index: number;
   readonly token: Token;
 }
 
 export class TokenTable {
   readonly #settings: SettingsView;
-  /** By the first bytes of their hashes; the whole is compared afterwards, in constant time. */
+  /** Keyed by a prefix of the hash. The full hash is compared afterwards, in constant time. */
   #byHash: Map<string, Grant> | undefined = undefined;
   #version = 0;
 
@@ -34,7 +34,7 @@ export class TokenTable {
     });
   }
 
-  /** Undefined when there is no such token, or its end has come. */
+  /** Undefined if there is no such token, or it has expired. */
   grantOf(credential: Credential): Grant | undefined {
     if (credential.found?.version !== this.#version)
       credential.found = { version: this.#version, grant: this.#find(credential.hash) };
@@ -42,17 +42,17 @@ export class TokenTable {
     return grant !== undefined && !isOver(grant.token) ? grant : undefined;
   }
 
-  /** Whether it is still there, and its end has not come. */
+  /** Whether the token still exists and has not expired. */
   isValid({ name, index, token }: Grant): boolean {
     return this.#settings.get("tokens", name)?.index === index && !isOver(token);
   }
 
-  /** Whether there is none, not even one that is over. */
+  /** Whether there is no token, not even an expired one. */
   get isEmpty(): boolean {
     return this.#settings.list("tokens").size === 0;
   }
 
-  /** Whether there is one that may do everything. */
+  /** Whether there is a valid admin token. */
   get hasAdmin(): boolean {
     return [...this.#table().values()].some(({ token }) => token.rights.admin && !isOver(token));
   }
@@ -86,8 +86,8 @@ export function principalOf({ name, index }: Grant): Principal {
 }
 
 /**
- * A name of a write belongs to the token that sent it. The same Idempotency-Key of another token is another key. A session
- * has an id that only its client knows, and a number in it that another token sends is another request.
+ * Scopes a request id to the token that sent it. The same Idempotency-Key from another token is a different key. A
+ * session's id is known only to its client, and the same number from another token is a different request.
  */
 export function ownedBy(grant: Grant | undefined, idempotency: Idempotency): Idempotency {
   if (grant === undefined) return idempotency;

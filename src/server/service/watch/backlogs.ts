@@ -1,6 +1,6 @@
 /**
  * @module
- * What has been written to watches and not been taken by their clients, and how much of that there may be.
+ * Tracks and limits the backlogs of watches: bytes that were written, but not yet sent to their clients.
  */
 
 interface Watcher {
@@ -8,13 +8,13 @@ interface Watcher {
 }
 
 export interface BacklogBounds {
-  /** Of one watch. */
+  /** The limit for one watch. */
   readonly bytesMax: number;
-  /** Of all together. */
+  /** The limit for all watches together. */
   readonly totalBytesMax: number;
 }
 
-/** All backlogs are looked at anew no more often than this: they shrink by themselves. */
+/** The minimum interval between measurements of all backlogs, which shrink without notice. */
 const lookAgainMs = 100;
 
 export class Backlogs {
@@ -27,7 +27,7 @@ export class Backlogs {
     this.#bounds = bounds;
   }
 
-  /** As last measured: at least what there is. */
+  /** The total as last measured: an upper bound. */
   get total(): number {
     return this.#total;
   }
@@ -42,7 +42,9 @@ export class Backlogs {
     this.measure(watcher, 0);
   }
 
-  /** Whether `watcher`, with a backlog of `bytes`, may be given nothing more: for its own sake, or for that of all. */
+  /**
+   * Whether `watcher`, with a backlog of `bytes`, must get no more events: it is over its own limit, or the total is.
+   */
   isTooMuch(watcher: Watcher, bytes: number): boolean {
     this.measure(watcher, bytes);
     if (bytes === 0) return false;

@@ -1,6 +1,6 @@
 /**
  * @module
- * Who watches a key: found without a look at those who do not.
+ * An index that finds the watchers of a key without scanning the others.
  */
 
 import { keyName } from "../../../kv/rows/keys.ts";
@@ -48,7 +48,7 @@ export class WatchIndex {
     return (this.#byKey.size > 0 && this.#byKey.has(keyName(key))) || this.#byRange.holds(key);
   }
 
-  /** As of now: who comes or goes afterwards changes nothing in it. */
+  /** Returns a copy, which later additions and removals do not affect. */
   watchersOf(key: Uint8Array): readonly Watcher[] {
     const found: Watcher[] = [];
     if (this.#byKey.size > 0) for (const watcher of this.#byKey.get(keyName(key)) ?? []) found.push(watcher);

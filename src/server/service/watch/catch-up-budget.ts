@@ -1,25 +1,25 @@
 /**
  * @module
- * A bound on unsent data for all watches that still read history, and the part of it that each watch may have.
+ * Limits the unsent data of all watches that are catching up, and divides it among them.
  *
- * The first half of the room is for any watch: while it is not full, a watch may keep whatever one read gives. The other
- * half is divided into equal shares, one for each watch. So a client that takes nothing ends with its share, and the
- * others go on.
+ * The first half of the budget is shared: while it is not full, a watch may buffer whatever one read returns. The other
+ * half is divided into equal shares, one for each watch. So a client that reads nothing stops at its share, and the
+ * others continue.
  *
- * A change that is larger than a share has to wait for the first half. While one waits, a client that has more than its
- * share and takes nothing is cut off soon.
+ * A change that is larger than a share has to wait for the shared half. While one waits, a client that exceeds its
+ * share and reads nothing is disconnected sooner.
  */
 
 import { setTimeout } from "node:timers/promises";
 import { Semaphore } from "../../../base/async/semaphore.ts";
 import type { Watcher } from "./watcher.ts";
 
-/** What is left untaken is measured anew no more often than this: it shrinks by itself. */
+/** The minimum interval between measurements of all unsent bytes, which shrink without notice. */
 const lookAgainMs = 100;
 
 export class PastRoom {
   readonly #bytesMax: number;
-  /** All watches of the past, and what their clients had not taken when it was measured last. */
+  /** Every watch that is catching up, with its unsent bytes as last measured. */
   readonly #untaken = new Map<Watcher, number>();
   #total = 0;
   #lookedAtMs = Number.NEGATIVE_INFINITY;
@@ -40,12 +40,12 @@ export class PastRoom {
     this.#untaken.delete(watcher);
   }
 
-  /** Bytes that each watch of the past may have. */
+  /** Each watch's share, in bytes. */
   get share(): number {
     return this.#bytesMax / 2 / Math.max(1, this.#untaken.size);
   }
 
-  /** Whether `watcher` may be given `bytes` more; they count from then on. */
+  /** Reserves `bytes` more for `watcher`. Returns false if they do not fit. */
   take(watcher: Watcher, bytes: number): boolean {
     const untaken = watcher.untaken + bytes;
     if (!this.#hasRoom(watcher, untaken)) {
@@ -56,7 +56,7 @@ export class PastRoom {
     return true;
   }
 
-  /** Resolves once `watcher`, whose client has taken everything, may be given as many bytes, or has ended. */
+  /** Resolves once `bytes` fit for `watcher`, whose backlog is empty, or once it has ended. */
   async wait(watcher: Watcher, bytes: number): Promise<void> {
     this.#waiting++;
     await this.#line.acquire();
@@ -72,7 +72,7 @@ export class PastRoom {
     }
   }
 
-  /** Whether there is room for so much untaken by the client of `watcher`. */
+  /** Whether the budget allows `watcher` to have `unsent` bytes in total. */
   #hasRoom(watcher: Watcher, untaken: number): boolean {
     const total = this.#total - (this.#untaken.get(watcher) ?? 0) + untaken;
     if (untaken <= this.share && total <= this.#bytesMax) return true;

@@ -1,7 +1,7 @@
 /**
  * @module
- * The one reader of new changes for all watches of the node. It reads only while there are watches, and what it gives
- * to many of them it gives in slices, so that no request waits for that.
+ * The shared reader of new changes for all live watches of the node. It reads only while there are watches, and
+ * delivers in time slices, so that it does not delay requests.
  */
 
 import { setTimeout } from "node:timers/promises";
@@ -16,34 +16,34 @@ import { readAfter, type WatchRead } from "./step.ts";
 import { isAbove, isEnd, type Watcher } from "./watcher.ts";
 
 const readBytesMax = 256 * 1024;
-/** Under a stream of writes, changes are read so often: what comes in between is read together. */
+/** The minimum interval between reads under continuous writes. Changes in between are read together. */
 const readsApartMs = 4;
-/** The same, while nobody watches what is written. */
+/** The minimum interval between reads while no watched key changes. */
 const idleReadsApartMs = 16;
 
 export class WatchFeed {
   readonly #backend: Backend;
   readonly #onOutpaced: (watcher: Watcher) => void;
   readonly #live = new WatchIndex();
-  /** Those who were given something of the command that is being given out. */
+  /** The watchers that have received part of the revision being delivered. */
   readonly #touched = new Set<Watcher>();
-  /** Everything up to here has been given to all of them; who comes must have it. */
+  /** Everything up to here was delivered to all live watchers. A watcher that joins must already have it. */
   #position: ChangePosition = afterRevision(0);
-  /** Everything up to here is being given to those who were there when it was read. */
+  /** Everything up to here is being delivered to the watchers that had joined when it was read. */
   #frontier: ChangePosition = afterRevision(0);
   #running = false;
-  /** Changes are being read, of the keys that were watched when each was looked at; it never rejects. */
+  /** The read in flight, which returns changes of the keys that are watched as it scans them. Never rejects. */
   #reading: Promise<unknown> | null = null;
   /** When the next read may begin. */
   #nextReadMs = Number.NEGATIVE_INFINITY;
 
-  /** `onOutpaced` is given who cannot take the rest of a large command as it comes: it goes on at its own pace. */
+  /** `onOutpaced` receives a watcher that cannot keep up within a large revision; it continues at its own pace. */
   constructor(backend: Backend, onOutpaced: (watcher: Watcher) => void) {
     this.#backend = backend;
     this.#onOutpaced = onOutpaced;
   }
 
-  /** How far all have come who are given changes as they come. */
+  /** The position that all live watchers have reached. */
   get position(): ChangePosition {
     return this.#position;
   }
@@ -52,18 +52,18 @@ export class WatchFeed {
     return this.#live.has(watcher);
   }
 
-  /** Until it resolves nobody can join; null when anybody can. */
+  /** The read in flight, or null. No watcher may join until it resolves. */
   get reading(): Promise<unknown> | null {
     return this.#reading;
   }
 
   /**
-   * From now on, the watcher gets changes as they come. False: it lacks some that were given out already, or the rest of a
-   * command. The first watcher joins only if it has read the history to its end (`caughtUp`), or lacks nothing. So the
-   * feed never begins in the past, where watchers would wait for each other.
+   * Makes the watcher live. Returns false if it lacks changes that were already delivered, or the rest of a revision.
+   * The first watcher joins only if it has read the history to its end (`caughtUp`), or lacks nothing. So the feed
+   * never starts in the past, where watchers would wait for each other.
    */
   join(watcher: Watcher, caughtUp: boolean): boolean {
-    assert(this.#reading === null, "nobody joins while changes are being read");
+    assert(this.#reading === null, "no watcher joins while changes are being read");
     if (watcher.holds) return false;
     const { position } = watcher;
     if (this.#live.size === 0 && !this.#running) {
@@ -83,7 +83,7 @@ export class WatchFeed {
     this.#touched.delete(watcher);
   }
 
-  /** The state may have moved on. Called at every turn of the node: costs nothing when it has not. */
+  /** Checks for new changes. Called at every ingress step; costs nothing if there are none. */
   wake(): void {
     if (this.#running || !this.#hasNews()) return;
     this.#running = true;
@@ -119,9 +119,9 @@ export class WatchFeed {
     const isWanted = (key: Uint8Array): boolean => this.#live.isWatched(key);
     try {
       const ask = { after: this.#position, ranges: null, isWanted, bytesMax: readBytesMax };
-      const read = await readAfter(this.#backend, ask, "kept");
+      const read = await readAfter(this.#backend, ask, "stored");
       if (read.kind !== "changes") return read;
-      // Before anybody can join: who comes now was not there when the keys of these changes were looked at.
+      // Set before any watcher can join: these changes were filtered without a new watcher's keys.
       this.#frontier = read.through;
       if (!read.more) this.#nextReadMs = beganAtMs + (read.changes.length > 0 ? readsApartMs : idleReadsApartMs);
       return read;
@@ -145,7 +145,7 @@ export class WatchFeed {
     await this.#finish(through, slice);
   }
 
-  /** Checked once a command, before its first event: to those who are behind, none of it is given. */
+  /** Checks the backlog before each revision, so a slow watcher ends between revisions. */
   #offer(watcher: Watcher, event: ChangeEvent): void {
     if (this.#touched.has(watcher)) return void watcher.take(event);
     if (!isAbove(event.change, watcher.position) || !this.#live.has(watcher)) return;
@@ -157,7 +157,7 @@ export class WatchFeed {
     }
   }
 
-  /** All changes up to there have been given. */
+  /** Tells the touched watchers that all changes up to `through` were delivered. */
   async #finish(through: ChangePosition, slice: Slice): Promise<void> {
     for (const watcher of [...this.#touched]) {
       watcher.reach(through);
@@ -171,7 +171,7 @@ export class WatchFeed {
     }
   }
 
-  /** A snapshot was installed whose history begins later: what is missing can be given to nobody. */
+  /** Ends the watches that need changes from before the history of an installed snapshot. */
   async #onCompacted(): Promise<void> {
     const slice = new Slice();
     const given = this.#position;
@@ -179,7 +179,7 @@ export class WatchFeed {
     this.#position = now;
     this.#frontier = now;
     for (const watcher of [...this.#live]) {
-      // One that waits for what lies ahead misses nothing.
+      // A watcher that is at or beyond the current revision misses nothing.
       if (!isAbove(now, watcher.position)) continue;
       this.leave(watcher);
       watcher.turnAway(given);

@@ -1,7 +1,7 @@
 /**
  * @module
- * Watches that are behind. Each reads the history by itself, as fast as its client takes it. Once it has caught up, it
- * joins the feed that all others share.
+ * Catch-up for watches that are behind. Each reads the history by itself, at its client's pace, and joins the shared
+ * feed once it has caught up.
  */
 
 import { Semaphore } from "../../../base/async/semaphore.ts";
@@ -16,11 +16,13 @@ import { readAfter } from "./step.ts";
 import type { Watcher } from "./watcher.ts";
 
 const readBytesMax = 256 * 1024;
-/** Reads at the same time: a crowd that comes back at once waits in line. */
+/** Maximum concurrent reads. When many clients reconnect at once, the rest queue. */
 const readsMax = 8;
 
-/** What became of a step: whether there was no more than it has read, or how large the change is that finds no room. */
-type Step = { readonly kind: "given"; readonly caughtUp: boolean } | { readonly kind: "full"; readonly bytes: number };
+/**
+ * The result of one read: whether it reached the end of the history, or the size of the change that exceeds the budget.
+ */
+type Step = { readonly kind: "delivered"; readonly caughtUp: boolean } | { readonly kind: "full"; readonly bytes: number };
 
 export class WatchHistory {
   readonly #backend: Backend;
@@ -34,7 +36,7 @@ export class WatchHistory {
     this.#room = room;
   }
 
-  /** Brings the watch to the feed. */
+  /** Replays the history to the watcher until it can join the feed. */
   follow(watcher: Watcher): void {
     this.#follow(watcher).catch((error: unknown) => this.#backend.fail(error));
   }
@@ -62,10 +64,10 @@ export class WatchHistory {
       } finally {
         this.#readers.release();
       }
-      caughtUp = step.kind === "given" && step.caughtUp;
-      // What its own client leaves untaken it waits for by itself, not in line with others.
+      caughtUp = step.kind === "delivered" && step.caughtUp;
+      // A watcher with a backlog of its own waits for that to drain, instead of queuing for the budget.
       if (step.kind === "full" && watcher.backlog === 0) await this.#room.wait(watcher, step.bytes);
-      // What was read may have come at once: whatever else waits on this thread comes before the next step.
+      // The read may have completed without I/O, so yield to other work before the next one.
       await new Slice().next();
     }
   }
@@ -74,7 +76,7 @@ export class WatchHistory {
     const ask = { after: watcher.position, ranges: [watcher.ask.range], bytesMax: readBytesMax };
     const read = await readAfter(this.#backend, ask, "compacted");
     if (read.kind === "compacted") watcher.turnAway(null);
-    if (read.kind !== "changes") return { kind: "given", caughtUp: false };
+    if (read.kind !== "changes") return { kind: "delivered", caughtUp: false };
     return this.#give(watcher, read);
   }
 
@@ -94,6 +96,6 @@ export class WatchHistory {
       if (slice.isOver) await slice.next();
     }
     watcher.reach(through);
-    return { kind: "given", caughtUp: !more };
+    return { kind: "delivered", caughtUp: !more };
   }
 }

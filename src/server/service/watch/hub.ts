@@ -22,11 +22,11 @@ import type { WatchSink } from "./sink.ts";
 import { isBelow } from "./step.ts";
 import { type WatchAsk, Watcher, type WatchTally } from "./watcher.ts";
 
-/** A watch that was given nothing for so long is given a sign of life; looked at once a second. */
+/** A watch that was idle for this long gets a keep-alive. Checked once a second. */
 const quietMsMax = 10_000;
 const lookMs = 1_000;
 
-/** What `/metrics` says of watches. */
+/** The watch metrics in `/metrics`. */
 export interface WatchCounts {
   readonly watchers: number;
   readonly events: number;
@@ -61,7 +61,7 @@ export class WatchHub {
     const { watchBytesMax, watchesBytesMax } = options;
     this.#backlogs = new Backlogs({ bytesMax: watchBytesMax, totalBytesMax: watchesBytesMax });
     this.#feed = new WatchFeed(backend, (watcher) => this.#history.follow(watcher));
-    // The other half is for what is new.
+    // The other half is for live watches.
     this.#history = new WatchHistory(backend, this.#feed, new PastRoom(watchesBytesMax / 2));
     this.#halfClosed = new HalfClosed(
       (watcher) => this.#keepAlive(watcher),
@@ -73,17 +73,17 @@ export class WatchHub {
     return { watchers: this.#watchers.size, ...this.#tally, backlogBytes: this.#backlogs.total };
   }
 
-  /** Whether anybody wants to hear of every change. */
+  /** Whether any watch is open. */
   get isWatched(): boolean {
     return this.#watchers.size > 0;
   }
 
-  /** The state may have moved on. */
+  /** Notifies the feed that the state may have changed. */
   wake(): void {
     this.#feed.wake();
   }
 
-  /** Ends all of them. Their clients come back, to another node. */
+  /** Ends all watches. Their clients reconnect to another node. */
   stop(): void {
     clearInterval(this.#ticker);
     for (const watcher of this.#watchers) this.#end(watcher);
@@ -95,8 +95,8 @@ export class WatchHub {
   }
 
   /**
-   * From now on means: from what was answered to anybody before, so it is a linearizable read of the revision. A watch
-   * that says where it begins needs no leader.
+   * A watch without a start position starts after everything acknowledged so far, which takes a linearizable read of
+   * the revision. A watch with a start position needs no leader.
    */
   watch(call: Call, ask: WatchAsk, onWatch: OnWatch): void {
     assert(ask.key === null || isInRange(ask.key, ask.range), "the range that is authorized contains the key");
@@ -129,12 +129,12 @@ export class WatchHub {
     if (after !== null) call.requireCurrent();
     const { watchesMax } = this.#dispatcher.options;
     if (this.#watchers.size < watchesMax || this.#halfClosed.oldest() !== undefined) return;
-    throw new BalsaError("OVERLOADED", `this node has ${watchesMax} watches, as many as it takes`);
+    throw new BalsaError("OVERLOADED", `this node has ${watchesMax} watches, which is its limit`);
   }
 
   /**
-   * When all places are taken, the watch whose client closed its half first makes room: many programs close a connection
-   * like that, and go on without it. One that still reads can resume, as when a node stops.
+   * At the watch limit, evicts the watch whose client half-closed first: many programs close a connection that way, and
+   * abandon it. A client that still reads can resume, as when a node stops.
    */
   #makeRoom(): void {
     if (this.#watchers.size < this.#dispatcher.options.watchesMax) return;
@@ -163,8 +163,8 @@ export class WatchHub {
   }
 
   /**
-   * Gives signs of life to those who were given nothing for a while, and whose connection takes what it is given. Ends
-   * those for whom this node's state is too old: their clients go on at another node.
+   * Sends keep-alives to idle watches without a backlog. Ends the watches for which this node's state is too stale:
+   * their clients continue at another node.
    */
   async #look(): Promise<void> {
     const slice = new Slice();

@@ -1,7 +1,7 @@
 /**
  * @module
- * Finds the ranges that contain a key. It is a search tree by the starts of ranges, balanced by random priorities. Each
- * node knows how far the ranges below it reach.
+ * An interval tree that finds the ranges containing a key. It is a treap: a search tree by range start, balanced by
+ * random priorities. Each node stores the greatest range end in its subtree.
  */
 
 import { compareBytes, type KeyRange } from "../../../kv/rows/keys.ts";
@@ -9,18 +9,18 @@ import { isInRange } from "../../../kv/transaction.ts";
 
 interface Node<Value> {
   readonly range: KeyRange;
-  /** All that were added with this range. */
+  /** All values that were added with this range. */
   readonly values: Set<Value>;
   readonly priority: number;
   left: Node<Value> | null;
   right: Node<Value> | null;
-  /** The furthest end of the ranges in this subtree; null: above every key. */
+  /** The greatest range end in this subtree; null for unbounded. */
   reach: Uint8Array | null;
 }
 
 type Subtree<Value> = Node<Value> | null;
 
-/** Each operation takes time in the logarithm of how many different ranges there are, and in how many it finds. */
+/** Each operation takes time logarithmic in the number of distinct ranges, plus the cost of its results. */
 export class RangeTree<Value> {
   #root: Subtree<Value> = null;
 
@@ -32,7 +32,7 @@ export class RangeTree<Value> {
     }
     const { from, to } = range;
     const values = new Set([value]);
-    const node = { range, values, priority: Math.random(), left: null, right: null, reach: to };
+    const node: Node<Value> = { range, values, priority: Math.random(), left: null, right: null, reach: to };
     const [below, above] = split(this.#root, { from, to });
     this.#root = merge(merge(below, node), above);
   }
@@ -44,12 +44,12 @@ export class RangeTree<Value> {
     if (found.values.size === 0) this.#root = without(this.#root, range);
   }
 
-  /** Appends the values of every range that holds the key, in no order. */
+  /** Appends the values of every range that contains the key, in no particular order. */
   collect(key: Uint8Array, into: Value[]): void {
     collect(this.#root, key, into);
   }
 
-  /** Whether some range holds the key. */
+  /** Whether any range contains the key. */
   holds(key: Uint8Array): boolean {
     return holds(this.#root, key);
   }
@@ -80,7 +80,7 @@ function holds<Value>(node: Subtree<Value>, key: Uint8Array): boolean {
   return isInRange(key, node.range) || holds(node.right, key);
 }
 
-/** What is below `at`, and the rest. */
+/** Splits the subtree into the ranges below `at`, and the rest. */
 function split<Value>(node: Subtree<Value>, at: KeyRange): [Subtree<Value>, Subtree<Value>] {
   if (node === null) return [null, null];
   if (compareRanges(node.range, at) < 0) {
@@ -126,7 +126,7 @@ function further(one: Uint8Array | null, other: Uint8Array | null): Uint8Array |
   return compareBytes(one, other) >= 0 ? one : other;
 }
 
-/** By beginning, then by end. */
+/** Orders by start, then by end. */
 function compareRanges(one: KeyRange, other: KeyRange): number {
   const order = compareBytes(one.from, other.from);
   if (order !== 0) return order;

@@ -1,6 +1,6 @@
 /**
  * @module
- * One watch: how far it is, and the stream that its events go to.
+ * One watch: its position, and the stream that its events are written to.
  */
 
 import { afterRevision, type ChangePosition, type KeyRange } from "../../../kv/rows/keys.ts";
@@ -9,37 +9,37 @@ import type { ChangeEvent, WatchSink } from "./sink.ts";
 
 export interface WatchAsk {
   readonly range: KeyRange;
-  /** The key when it is a single one; null when it is a range. */
+  /** The key of a single-key watch; null for a range. */
   readonly key: Uint8Array | null;
-  /** The changes after it; null: from now on. */
+  /** The watch starts after this position; null to start at the current revision. */
   readonly after: ChangePosition | null;
-  /** The watch ends when this node's state is older; infinite: it does not. */
+  /** The watch ends when this node's state is older than this; infinite for no limit. */
   readonly maxAgeMs: number;
 }
 
-/** Counted over all watches since the node began. */
+/** Totals over all watches since the node started. */
 export interface WatchTally {
   events: number;
   lagged: number;
 }
 
-/** One that reads the past and takes nothing for so long is cut off. */
+/** A client that is catching up, and reads nothing for this long, is disconnected. */
 const stallMsMax = 30_000;
-/** The same while others wait for the room that it has taken. */
+/** The shorter stall timeout, used while others wait for the budget that the watch holds. */
 const hurriedStallMsMax = 2_000;
-/** Events of one command are gathered to pieces of this size. */
+/** The events of one revision are batched into chunks of this size. */
 const pieceBytes = 64 * 1024;
 
 /**
- * Changes go in, in order and each once or more; out go those above its position, each once. Its last change is held
- * until it is known whether another of the same command follows: its id depends on that.
+ * Receives changes in order, possibly more than once, and emits each one above its position exactly once. The last
+ * change is held back until it is known whether another of the same revision follows, because its id depends on that.
  */
 export class Watcher {
   readonly ask: WatchAsk;
   readonly #sink: WatchSink;
   readonly #backlogs: Backlogs;
   readonly #tally: WatchTally;
-  /** Everything that it watches is given or held up to here. */
+  /** Every watched change up to here is written or held back. */
   #position: ChangePosition;
   #held: ChangeEvent | null = null;
   #ended = false;
@@ -58,7 +58,7 @@ export class Watcher {
     sink.onDrained = () => this.#onDrained?.();
   }
 
-  /** Writes what each stream begins with. */
+  /** Writes the start of the stream. */
   begin(): void {
     this.#sink.sendCreated(isEnd(this.#position) ? this.#position.revision : null);
     this.#onSent();
@@ -68,27 +68,27 @@ export class Watcher {
     return this.#position;
   }
 
-  /** Whether nothing is to be written any more. */
+  /** Whether the watch has ended, so that nothing more is written. */
   get ended(): boolean {
     return this.#ended;
   }
 
-  /** Whether the last event of a command waits until it is known to be the last. */
+  /** Whether an event is held back until it is known to be the last of its revision. */
   get holds(): boolean {
     return this.#held !== null;
   }
 
-  /** Whether all it was given ends where a command ends. */
+  /** Whether the delivered events end at a revision boundary. */
   get isWhole(): boolean {
     return this.#held === null && isEnd(this.#position);
   }
 
-  /** Whether it takes its events more slowly than they come. */
+  /** Whether the client reads more slowly than events arrive, so that a backlog limit is exceeded. */
   get isBehind(): boolean {
     return !this.#ended && this.#backlogs.isTooMuch(this, this.#sink.backlog);
   }
 
-  /** Takes a change of a key that it watches. Gives whether it was new to it. */
+  /** Adds a change of a watched key. Returns whether it was new to this watcher. */
   take(event: ChangeEvent): boolean {
     if (this.#ended || !isAbove(event.change, this.#position)) return false;
     const held = this.#held;
@@ -98,7 +98,7 @@ export class Watcher {
     return true;
   }
 
-  /** It has been given everything up to there: writes what it can. */
+  /** Records that everything up to `through` was delivered, and writes what it can. */
   reach(through: ChangePosition): void {
     if (this.#ended) return;
     if (isAbove(through, this.#position)) this.#position = through;
@@ -110,7 +110,7 @@ export class Watcher {
     this.#flush();
   }
 
-  /** A sign of life. `through` is how far those are who are given everything as it comes, when it is one of them. */
+  /** Sends a progress notification. `through` is the feed's position if the watcher is live, and otherwise null. */
   keepAlive(through: ChangePosition | null): void {
     if (this.#ended) return;
     if (through !== null && this.#held === null && isAbove(through, this.#position)) this.#position = through;
@@ -118,7 +118,7 @@ export class Watcher {
     this.#onSent();
   }
 
-  /** Resolves when the client has taken all that was written, or is gone. Nothing is written to it meanwhile. */
+  /** Resolves when everything written is sent, or the client is gone. Nothing is written meanwhile. */
   async drained(): Promise<void> {
     if (this.#ended || this.backlog === 0) return;
     this.#sink.setStallTimeout(stallMsMax);
@@ -130,14 +130,14 @@ export class Watcher {
     this.#sink.setStallTimeout(0);
   }
 
-  /** Others wait for the room that it has taken: when it takes nothing, it is cut off sooner. */
+  /** Shortens the stall timeout, because others wait for the budget that this watch holds. */
   hurry(): void {
     if (this.#isHurried || this.#onDrained === null) return;
     this.#isHurried = true;
     this.#sink.setStallTimeout(hurriedStallMsMax);
   }
 
-  /** It is known that another event of the same command follows, and not when: what is held back need not wait for it. */
+  /** Writes the held-back event now. Call it when another event of the same revision is known to follow, but later. */
   pause(): void {
     if (this.#held !== null) this.#gather(this.#held, false);
     this.#held = null;
@@ -145,8 +145,9 @@ export class Watcher {
   }
 
   /**
-   * Ends it with `lagged`, because it is too slow or what follows is gone: it comes back for the rest. `through` is as
-   * of `keepAlive`. In the middle of a command there is no revision to come back with: the id of its last event tells.
+   * Ends the watch with `lagged`, because it is too slow or the next changes are compacted; the client reconnects for
+   * the rest. `through` is as in `keepAlive`. Within a revision there is no revision to resume from, so it just ends,
+   * and the id of its last event gives the position.
    */
   turnAway(through: ChangePosition | null): void {
     if (this.#ended) return;
@@ -155,7 +156,7 @@ export class Watcher {
     else this.end();
   }
 
-  /** Ends it after what it has been given; in the middle of a command, its reader resumes there. */
+  /** Ends the watch after the events written so far. Its client can resume there, even within a revision. */
   end(): void {
     if (this.#ended) return;
     this.#ended = true;
@@ -164,7 +165,7 @@ export class Watcher {
     this.#onDrained?.();
   }
 
-  /** The client is gone. */
+  /** Call when the client has disconnected. */
   close(): void {
     this.#ended = true;
     this.#held = null;
@@ -201,12 +202,12 @@ export class Watcher {
     return this.#sink.sizeOf(event);
   }
 
-  /** Bytes that the client has not taken. */
+  /** Bytes that were written, but not yet sent. */
   get backlog(): number {
     return this.#sink.backlog;
   }
 
-  /** The same, with what is about to be written. */
+  /** The backlog, plus the bytes that are about to be written. */
   get untaken(): number {
     const held = this.#held === null ? 0 : this.sizeOf(this.#held);
     return this.backlog + this.#sink.buffered + held;
@@ -217,7 +218,7 @@ export function isAbove(one: ChangePosition, other: ChangePosition): boolean {
   return one.revision > other.revision || (one.revision === other.revision && one.ordinal > other.ordinal);
 }
 
-/** Whether a position is the end of its command. */
+/** Whether a position is the end of its revision. */
 export function isEnd(position: ChangePosition): boolean {
   return position.ordinal === afterRevision(position.revision).ordinal;
 }

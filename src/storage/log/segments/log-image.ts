@@ -1,6 +1,6 @@
 /**
  * @module
- * What is kept in memory of the log on disk: its ends, its terms, where its records lie.
+ * The in-memory index of the log on disk: its start and end, its terms, and the addresses of its records.
  */
 
 import { addTerm, type TermRuns, truncateTerms } from "../../../raft/log/term-runs.ts";
@@ -9,11 +9,11 @@ import { type ChainLink, firstLink, type Run } from "../record.ts";
 import { type Address, RecordPlaces } from "../record-places.ts";
 import type { LogStart } from "./segment.ts";
 
-/** Changed by the one write under way; start ≤ last. */
+/** Changed only by the write in flight. Invariant: start ≤ last. */
 export interface LogImage {
   hardState: HardState;
   start: LogStart;
-  /** The last entry, the start when there is none. */
+  /** The last entry, or the start if there is none. */
   last: ChainLink;
   terms: TermRuns;
   places: RecordPlaces;
@@ -27,14 +27,14 @@ export function initialImage(
   return { hardState, start, ...emptyAfter(start.link) };
 }
 
-/** No entry is known above `link`. */
+/** The fields of a log that has no entries after `link`. */
 export function emptyAfter(link: ChainLink): Pick<LogImage, "last" | "terms" | "places"> {
   const { index, term } = link;
   const terms: TermRuns = { startIndex: index, startTerm: term, runs: [], lastIndex: index };
   return { last: link, terms, places: new RecordPlaces(index) };
 }
 
-/** The log ends with this record now, which follows the last one. */
+/** Adds a record to the end of the log. */
 export function addRecord(image: LogImage, { firstIndex, entries, link }: Run, address: Address): void {
   for (const [offset, [term]] of entries.entries()) addTerm(image.terms, { index: firstIndex + offset, term });
   image.places.append(link.index, address);

@@ -1,9 +1,9 @@
 /**
  * @module
- * Operations, in order, become one write of a segment: facts that change, and records.
+ * Turns a list of operations into one segment write: metadata changes and records.
  *
- * The entries of an append are a record of their own, or several. Of a record that an append replaces in part, the front
- * that stays is written again, sealed anew: what it says of its entries is the same before and after.
+ * Each append becomes one or more records of its own. If an append replaces part of a record, the entries that stay are
+ * written again as a new record, with their contents unchanged.
  */
 
 import { assert, unreachable } from "../../../base/errors/assert.ts";
@@ -29,7 +29,7 @@ import type { Change } from "./segment-writer.ts";
 
 type Append = LogOperation & { readonly kind: "append" };
 
-/** Of a record that is not written yet. */
+/** The address of a record that is not written yet. */
 const noAddress = Number.POSITIVE_INFINITY;
 
 export class SegmentChange {
@@ -40,11 +40,11 @@ export class SegmentChange {
   readonly #lastBefore: ChainLink;
   /** The records to be written, in order, by first index. */
   readonly #records = new Map<LogIndex, Buffer>();
-  /** What they follow: it is on disk, or the log's start. */
+  /** The link that the new records follow: an entry on disk, or the log's start. */
   #after: ChainLink;
   #isReset = false;
 
-  /** Moves `image` to where the log stands after the write. `set` holds what was there before it. */
+  /** Advances `image` to the log's state after the write. `set` holds the segments as they were before it. */
   constructor(image: LogImage, set: SegmentSet) {
     this.#image = image;
     this.#set = set;
@@ -69,7 +69,7 @@ export class SegmentChange {
     }
   }
 
-  /** What all operations together change; null when that is nothing. */
+  /** The combined change of all operations; null if they change nothing. */
   finish(): Change | null {
     const { hardState, start } = this.#image;
     const before = this.#hardStateBefore;
@@ -154,14 +154,14 @@ export class SegmentChange {
     return index === last.index ? last : this.#runAt(places.firstOf(index)).link;
   }
 
-  /** What the record that begins with `first` says. */
+  /** Decodes the record that starts with `first`. */
   #runAt(first: LogIndex): Run {
     const put = this.#records.get(first);
     if (put !== undefined) return openRecord(put);
     return this.#set.open(this.#pointBefore(first), this.#set.record(first, this.#image.places.addressOf(first)));
   }
 
-  /** Of a record that is on disk: so the one before it is, too. */
+  /** The chain point before a record on disk. The previous record is then on disk too. */
   #pointBefore(first: LogIndex): ChainPoint {
     const { start, places } = this.#image;
     if (first - 1 === start.link.index) return start.link;

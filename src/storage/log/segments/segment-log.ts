@@ -1,9 +1,9 @@
 /**
  * @module
- * The log over segment files: what is written and read is chained, record to record, and verified.
+ * The log, stored in segment files. Records are hash-chained, and verified on every read.
  *
- * Nothing that is written is written over. Entries that replace others are appended, and the later ones count. So a
- * crash leaves nothing to mend; files go as a whole, once the log starts behind them.
+ * Nothing is overwritten: replacement entries are appended, and the later ones win. So a crash leaves nothing to
+ * repair. A segment file is deleted once the log starts after it.
  */
 
 import { assert } from "../../../base/errors/assert.ts";
@@ -19,7 +19,7 @@ import { replaySegments } from "./segment-replay.ts";
 import { SegmentSet, segmentName, segmentNumberOf } from "./segment-set.ts";
 import { type SegmentSizes, SegmentWriter, segmentSizes } from "./segment-writer.ts";
 
-/** Loaded from the disk at once for a range: the last such piece is mostly for nothing. */
+/** The read-ahead for a range. Most of the last chunk is usually wasted. */
 const bytesPerReadMax = 256 * 1024;
 
 export class SegmentLog implements LogStorage {
@@ -29,9 +29,9 @@ export class SegmentLog implements LogStorage {
   #writer: SegmentWriter;
   #image: LogImage = initialImage();
   #writing = false;
-  /** Where the log starts as of the last durable write: what that leaves dead, no crash brings back. */
+  /** The log's start as of the last durable write. No crash can make the entries below it live again. */
   #durableStartIndex: LogIndex = 0;
-  /** Numbers of the segments that no longer count and are still there, ascending. */
+  /** The numbers of obsolete segments that are not deleted yet, ascending. */
   #dead: number[] = [];
 
   constructor(files: LogFiles, sizes: SegmentSizes = segmentSizes) {
@@ -117,7 +117,7 @@ export class SegmentLog implements LogStorage {
     return entries;
   }
 
-  /** Removes one segment: the oldest first, so that those that are left have no gap. */
+  /** Deletes one obsolete segment: the oldest, so that the remaining ones have no gap. */
   async sweep(): Promise<boolean> {
     const { segments } = this.#set;
     const first = segments.findLastIndex(({ afterIndex }) => afterIndex <= this.#durableStartIndex);
@@ -133,7 +133,7 @@ export class SegmentLog implements LogStorage {
     this.#files.close();
   }
 
-  /** What the entries above the start take on disk, with what was replaced among them. */
+  /** The size on disk of the entries above the start, including replaced ones among them. */
   get #bytes(): number {
     const from = this.#image.places.firstAddress;
     return from === null ? 0 : this.#set.endAddress - from;
@@ -152,14 +152,14 @@ export class SegmentLog implements LogStorage {
     this.#dead = numbers.filter((number) => number < first);
     this.#writer = new SegmentWriter(this.#set, this.#sizes, isTorn);
     if (last === null || lastWrite === null) return;
-    // A process that was killed, or whose sync failed, has left it unsynced. A system forgets after a failed sync what it
-    // has not written: so the same bytes are written again.
+    // A process that was killed, or whose sync failed, may have left the last write unsynced. After a failed sync, the
+    // kernel marks the pages clean without having written them. So write the same bytes again.
     const bytes = Buffer.allocUnsafeSlow(lastWrite.bytes);
     this.#files.read(segmentName(last.number), lastWrite.position, bytes);
     await this.#files.write(segmentName(last.number), lastWrite.position, bytes);
   }
 
-  /** What the record that begins with `first` follows. */
+  /** The chain point before the record that starts with `first`. */
   #pointBefore(first: LogIndex): ChainPoint {
     const { start, places } = this.#image;
     if (first - 1 === start.link.index) return start.link;

@@ -1,10 +1,10 @@
 /**
  * @module
- * What the segments on disk say, every byte of it that counts verified. Nothing is changed.
+ * Replays the segments on disk and verifies every live byte. Changes nothing.
  *
- * What is wrong with the last write of all may be a torn one: no other was begun before it was synced. It is as if it
- * had never been. Anything else that does not verify is damage. Whether the last write had been acknowledged is for
- * the watermark to say.
+ * Only the very last write can be torn, because no write starts before the previous one is synced. If it does not
+ * verify, it is ignored. Anything else that does not verify is damage. The watermark shows whether the last write had
+ * been acknowledged.
  */
 
 import type { StorageError } from "../../../base/errors/balsa-error.ts";
@@ -24,7 +24,6 @@ import {
 } from "./segment.ts";
 import { damaged, type Segment, type SegmentSet, segmentName } from "./segment-set.ts";
 
-/** Loaded at once. */
 const bytesPerRead = 1024 * 1024;
 
 interface FoundHead {
@@ -35,13 +34,13 @@ interface FoundHead {
 
 export interface Replayed {
   readonly image: LogImage;
-  /** Whether something follows the last write that is none: nothing more is written to that segment. */
+  /** Whether the remains of a torn write follow the last valid one. If so, nothing more is written to that segment. */
   readonly isTorn: boolean;
-  /** The last write of all, which may not be synced; its segment's head when it has none. */
+  /** The very last write, which may be unsynced; the segment's head if the segment has no write. */
   readonly lastWrite: { readonly position: number; readonly bytes: number } | null;
 }
 
-/** Reads the segments of these numbers, ascending, into `set`. Throws `StorageError`. */
+/** Reads the segments with these ascending numbers into `set`. Throws `StorageError`. */
 export function replaySegments(set: SegmentSet, numbers: readonly number[]): Replayed {
   return new Replay(set).run(numbers);
 }
@@ -50,7 +49,7 @@ class Replay {
   readonly #set: SegmentSet;
   readonly #window: FileWindow;
   readonly #image: LogImage = initialImage();
-  /** What is known of the log begins after this entry. */
+  /** The replayed entries start after this link. */
   #known: ChainLink = this.#image.last;
   #lastWrite: Replayed["lastWrite"] = null;
 
@@ -73,7 +72,10 @@ class Replay {
     return { image: this.#image, isTorn, lastWrite: this.#lastWrite };
   }
 
-  /** Of the newest segments without a gap, from the first on that the newest one's start does not make void. */
+  /**
+   * The heads of the live segments: the newest consecutive ones, back to the one that holds the start named by the
+   * newest head.
+   */
   #headsThatCount(numbers: readonly number[]): readonly FoundHead[] {
     const heads: FoundHead[] = [];
     let startIndex = 0;
@@ -116,7 +118,7 @@ class Replay {
     this.#lastWrite = { position: 0, bytes: headBytes };
   }
 
-  /** Takes in all writes that verify, one after the other, up to `to` unless null. Gives where the last one ends. */
+  /** Applies consecutive writes while they verify, up to `to` unless that is null. Returns where the last one ends. */
   #readWrites({ number, head }: FoundHead, to: number | null): number {
     const name = segmentName(number);
     const segment = this.#set.last;
@@ -144,12 +146,12 @@ class Replay {
     for (const { offset, record } of records) {
       const run = this.#set.open(image.last, record);
       addRecord(image, run, address + offset);
-      // The link is a view of what is overwritten by the next read.
+      // Copy the hash: it is a view of a buffer that the next read overwrites.
       image.last = { ...run.link, chainHash: Buffer.from(run.link.chainHash) };
     }
   }
 
-  /** What was said of the entries after `link` is void. */
+  /** Discards the replayed entries after `link`. */
   #goOnAfter(link: ChainLink): void {
     const image = this.#image;
     if (link.index < this.#known.index) return this.#restartAfter(link);
@@ -163,7 +165,7 @@ class Replay {
     Object.assign(this.#image, emptyAfter(link));
   }
 
-  /** Is it the link that the records say? */
+  /** Throws unless the link's hash matches the replayed records. */
   #checkLink({ index, chainHash }: ChainLink): void {
     const { last, places } = this.#image;
     const expected =
@@ -190,12 +192,15 @@ class Replay {
     places.compact(index);
   }
 
-  /** Is the rest of the segment as it was made? Throws when there is a later write in it: what is at `end` was synced. */
+  /**
+   * Whether the rest of the segment is still zeros. Throws if it holds a later write: then the bad write at `end` had
+   * been synced.
+   */
   #isUnwritten({ number, head }: FoundHead, end: number): boolean {
     const name = segmentName(number);
     const size = this.#set.files.size(name);
     let isUnwritten = true;
-    // Pieces overlap, so that each head of a write is whole in one of them.
+    // Chunks overlap, so that each write's head is complete in one of them.
     for (let position = end; position < size; position += bytesPerRead - writeHeadBytes) {
       const piece = this.#window.view(name, position, Math.min(bytesPerRead, size - position));
       if (isZero(piece)) continue;

@@ -1,6 +1,6 @@
 /**
  * @module
- * The segments of a log in order, and where what they hold is found.
+ * The log's segments in order, and access to their records by address.
  */
 
 import { assert } from "../../../base/errors/assert.ts";
@@ -19,38 +19,38 @@ import {
 import type { Address } from "../record-places.ts";
 import { lengthBytes } from "./segment.ts";
 
-/** One segment of which something may still count. */
+/** A segment that may still hold live data. */
 export interface Segment {
   /** From 1, without a gap. */
   readonly number: number;
   readonly mark: Buffer;
-  /** Of the file. */
+  /** The file's size. */
   readonly size: number;
-  /** Where its first byte stands among those of all segments. */
+  /** The address of its first byte. */
   readonly address: Address;
-  /** Behind its last write. */
+  /** The offset after its last write. */
   end: number;
-  /** The last entry before it. Once the log starts there or later, no segment before this one counts. */
+  /** The last entry before this segment. Once the log starts there or later, all earlier segments are obsolete. */
   readonly afterIndex: LogIndex;
 }
 
 const numberDigits = 16;
 const namePattern = /^(?<number>\d{16})\.segment$/;
-/** A few records' heads; a record is mostly read with what follows it. */
+/** Enough for the heads of a few records. Most records are read as part of a range instead. */
 const bytesPerSingleRead = 4096;
 
-/** LevelDB takes no file of such a name for one of its own. */
+/** LevelDB does not mistake such a name for one of its own files. */
 export function segmentName(number: number): string {
   return `${String(number).padStart(numberDigits, "0")}.segment`;
 }
 
-/** Null when it is no segment. */
+/** Null if the name is not that of a segment. */
 export function segmentNumberOf(name: string): number | null {
   const digits = namePattern.exec(name)?.groups?.["number"];
   return digits === undefined ? null : Number(digits);
 }
 
-/** What to throw when a part of the log is not what was written. Nothing has been changed. */
+/** The error for a damaged part of the log. Nothing has been changed. */
 export function damaged(place: string, fault: string): StorageError {
   return new StorageError(`${place} is damaged: ${fault}`);
 }
@@ -68,12 +68,12 @@ export class SegmentSet {
     return this.segments.at(-1) ?? null;
   }
 
-  /** Behind the last write. */
+  /** The address after the last write. */
   get endAddress(): Address {
     return this.last === null ? 0 : this.last.address + this.last.end;
   }
 
-  /** The record at the address, alone: of what it says, nothing is verified but its first index. */
+  /** Reads the record at the address. Checks only its length, version and first index. */
   record(first: LogIndex, address: Address, window: FileWindow = this.#singleWindow()): Buffer {
     const segment = this.segments.findLast((one) => one.address <= address);
     assert(segment !== undefined, "a record lies in a segment");
@@ -89,14 +89,14 @@ export class SegmentSet {
     return record;
   }
 
-  /** What the record says, which has to follow `previous`. */
+  /** Verifies that the record follows `previous`, and decodes it. */
   open(previous: ChainPoint, record: Buffer): Run {
     const fault = findFault(previous, record);
     if (fault !== null) throw this.#fault(previous.index + 1, fault);
     return openRecord(record);
   }
 
-  /** The chain hash of the record at the address: verified by what follows it. */
+  /** The chain hash of the record at the address. The next record verifies it. */
   chainHashAt(first: LogIndex, address: Address): Uint8Array {
     return chainHashOf(this.record(first, address));
   }

@@ -1,9 +1,9 @@
 /**
  * @module
- * Puts writes one behind the other into segments, and begins the next segment when one is full.
+ * Appends writes to segments, and starts the next segment when one is full.
  *
- * A segment is made of zeros, ahead of its use: a write that does not change the size of a file needs one sync of its
- * data alone. It gets its number once its head and first write are synced, so a numbered segment is whole.
+ * Segments are preallocated with zeros: a write that does not change the file's size needs only a data sync. A segment
+ * gets its number once its head and first write are synced, so a numbered segment is always valid.
  */
 
 import type { HardState } from "../../../raft/types.ts";
@@ -13,7 +13,10 @@ import { encodeSegmentHead, type Facts, type LogStart, newMark, sealWrite } from
 import { type Segment, type SegmentSet, segmentName } from "./segment-set.ts";
 
 export interface SegmentSizes {
-  /** Of the first segment of a log. Each next one is twice as large, up to `bytesMax`, or as large as its first write. */
+  /**
+   * The size of a log's first segment. Each next one is twice as large, up to `bytesMax`, and at least as large as its
+   * first write.
+   */
   readonly firstBytes: number;
   readonly bytesMax: number;
 }
@@ -24,28 +27,28 @@ export const segmentSizes: SegmentSizes = { firstBytes: 1024 * 1024, bytesMax: 1
 export interface Change {
   readonly facts: Facts;
   readonly records: readonly Buffer[];
-  /** How the log stands after it. */
+  /** The log's term, vote and start after the write. */
   readonly hardState: HardState;
   readonly start: LogStart;
-  /** What the first record follows. */
+  /** The link that the first record follows. */
   readonly after: ChainLink;
-  /** Whether nothing that was written before counts any more. */
+  /** Whether the write discards everything before it. */
   readonly isReset: boolean;
 }
 
-/** Of the segment that is made ahead. One that an earlier process has left is written over. */
+/** The file name of the preallocated segment. One left by an earlier process is overwritten. */
 const spareName = "next";
 
 interface Spare {
   readonly bytes: number;
-  /** False when it could not be made: then there is no room ahead of time. */
+  /** Resolves to false if the preallocation failed. */
   readonly isMade: Promise<boolean>;
 }
 
 export class SegmentWriter {
   readonly #set: SegmentSet;
   readonly #sizes: SegmentSizes;
-  /** Whether the next write begins a segment, whatever room there is. */
+  /** Whether the next write must start a new segment, even if the last one has free space. */
   #isClosed: boolean;
   #spare: Spare | null = null;
 
@@ -55,7 +58,7 @@ export class SegmentWriter {
     this.#isClosed = isClosed;
   }
 
-  /** Gives where each record is. Durable when it resolves. */
+  /** Returns the address of each record. Durable when it resolves. */
   async write(change: Change): Promise<readonly Address[]> {
     const { last, files } = this.#set;
     if (last === null || this.#isClosed || change.isReset) return this.#writeIntoNext(change);
@@ -68,7 +71,7 @@ export class SegmentWriter {
     return offsets.map((offset) => address + offset);
   }
 
-  /** Waits for what is being made ahead. */
+  /** Waits for a running preallocation. */
   async close(): Promise<void> {
     await this.#spare?.isMade;
   }
@@ -88,7 +91,7 @@ export class SegmentWriter {
     return (write?.offsets ?? []).map((offset) => address + head.length + offset);
   }
 
-  /** Sees that there is a spare with room for so many bytes; gives its size. */
+  /** Ensures a spare segment of at least `bytes`, and returns its size. */
   async #makeSpare(bytes: number): Promise<number> {
     const ready = this.#spare;
     this.#spare = null;
@@ -98,13 +101,15 @@ export class SegmentWriter {
     return size;
   }
 
-  /** Makes the next segment while the last one has room: a write that had to wait for it would take many times as long. */
+  /**
+   * Preallocates the next segment before the last one is full: a write that waited for it would take many times longer.
+   */
   #prepare(last: Segment): void {
     if (this.#spare !== null) return;
     const bytes = this.#nextBytes(last);
     const isMade = this.#set.files.create(spareName, bytes).then(
       () => true,
-      // When it is needed, it is tried again, and what fails then ends the node.
+      // It is retried when the segment is needed. A failure then stops the node.
       () => false,
     );
     this.#spare = { bytes, isMade };

@@ -1,14 +1,14 @@
 /**
  * @module
- * A segment of the log as bytes: a head, then one write after the other, then zeros.
+ * The format of a log segment: a head, then writes one after another, then zeros.
  *
  *     head   "balsalog"  version u32  length of the body u32  checksum (16)  body in CBOR
- *     write  mark of the segment (8)  length of the body u32  crc-32 of the body u32
+ *     write  the segment's marker (8)  length of the body u32  crc-32 of the body u32
  *            crc-32 of these 16 bytes and the write's position u32  body
- *     body   length of the facts u32  facts in CBOR, or none  records, each behind its length u32
+ *     body   length of the metadata u32  metadata in CBOR, or none  records, each after its length u32
  *
- * Big-endian. The mark is random. So no value that a client stores can look like a write, and whatever begins with the
- * mark and verifies at its position was begun after all writes before it were synced.
+ * Big-endian. The marker is random, so no client value can look like a write. Any write that starts with the marker and
+ * verifies at its position was started after all earlier writes were synced.
  */
 
 import { randomBytes } from "node:crypto";
@@ -22,16 +22,19 @@ export const segmentVersion = 1;
 const versionOffset = 8;
 const lengthOffset = 12;
 const checksumOffset = 16;
-/** What is read of a head to know how long it is. */
+/** The fixed part of a head, which holds its length. */
 export const headPrefixBytes: number = checksumOffset + checksumBytes;
-/** No checksum covers a head's length before it is used. Only the members make a head large; a snapshot allows them 4 MiB. */
+/**
+ * Bounds the head's length, which is used before the checksum is verified. Only the members make a head large, and a
+ * snapshot allows them 4 MiB.
+ */
 const headBodyBytesMax = 8 * 1024 * 1024;
 
 const markBytes = 8;
 export const writeHeadBytes = 20;
 const bodyCrcOffset = 12;
 const headCrcOffset = 16;
-/** The length in front of facts and of each record. */
+/** The size of the length prefix of the metadata and of each record. */
 export const lengthBytes = 4;
 
 /** Where the log starts, and the newest snapshot that this node has. */
@@ -42,23 +45,23 @@ export interface LogStart {
   readonly snapshot: SnapshotMetadata | null;
 }
 
-/** What a segment says before its first write. */
+/** The header at the start of a segment. */
 export interface SegmentHead {
-  /** Begins each write of the segment. */
+  /** Starts each write of the segment. */
   readonly mark: Buffer;
   readonly hardState: HardState;
   readonly start: LogStart;
-  /** The entry that the segment's first record follows. What the segments before say of later entries is void. */
+  /** The entry that the segment's first record follows. Later entries in earlier segments are obsolete. */
   readonly after: ChainLink;
-  /** Where the writes of the segment before end: what follows them there was torn. 0 for the first segment. */
+  /** Where the previous segment's writes end; any bytes after that are from a torn write. 0 for the first segment. */
   readonly previousEnd: number;
 }
 
-/** What a write changes beside the entries; null is what stays. */
+/** What a write changes besides the entries. Null means unchanged. */
 export interface Facts {
   readonly hardState: HardState | null;
   readonly start: LogStart | null;
-  /** The entry that the records of the write follow, when it is not the last one: later ones are replaced. */
+  /** The entry that the write's records follow, if that is not the log's last entry. Later entries are replaced. */
   readonly after: ChainLink | null;
 }
 
@@ -70,7 +73,7 @@ type PackedHead = readonly [Uint8Array, PackedHardState, PackedStart, PackedLink
 
 export function newMark(): Buffer {
   const mark = randomBytes(markBytes);
-  // Never like the zeros behind the last write.
+  // Differs from the zeros after the last write.
   mark[0] = 0xba;
   return mark;
 }
@@ -86,7 +89,7 @@ export function encodeSegmentHead({ mark, hardState, start, after, previousEnd }
   return head;
 }
 
-/** How long the head is that begins with these bytes, or why it is none. */
+/** The length of the head that starts with these bytes, or the reason why they are invalid. */
 export function measureSegmentHead(prefix: Buffer): number | string {
   if (prefix.length < headPrefixBytes) return `it ends after ${prefix.length} bytes`;
   if (!prefix.subarray(0, magic.length).equals(magic)) return "it does not begin as a segment does";
@@ -112,7 +115,10 @@ export function decodeSegmentHead(bytes: Buffer): SegmentHead | null {
   };
 }
 
-/** One write, to stand at `position` of the segment with that mark; and where in it each record's length stands. */
+/**
+ * Encodes a write for `position` in the segment with that marker. Also returns the offset of each record's length
+ * prefix.
+ */
 export function sealWrite(
   mark: Buffer,
   position: number,
@@ -146,7 +152,7 @@ function writeBytesOf(factsBytes: number, records: readonly Buffer[]): number {
   return bytes;
 }
 
-/** The length of the write whose head stands at `position`; null when there is no such head. */
+/** The length of the write at `position`; null if `head` is not a valid head for that position. */
 export function measureWrite(mark: Buffer, position: number, head: Buffer): number | null {
   if (head.length < writeHeadBytes || !head.subarray(0, markBytes).equals(mark)) return null;
   if (head.readUInt32BE(headCrcOffset) !== headCrc(head, position)) return null;
@@ -155,11 +161,11 @@ export function measureWrite(mark: Buffer, position: number, head: Buffer): numb
 
 export interface OpenedWrite {
   readonly facts: Facts | null;
-  /** Views of the write, each with where its length stands in it. */
+  /** Views of the write, each with the offset of its length prefix. */
   readonly records: readonly { readonly offset: number; readonly record: Buffer }[];
 }
 
-/** What a write with a valid head says; null when its body does not verify. */
+/** Decodes a write whose head is valid; null if its body does not verify. */
 export function openWrite(write: Buffer): OpenedWrite | null {
   if (write.readUInt32BE(bodyCrcOffset) !== crc32(write.subarray(writeHeadBytes))) return null;
   const factsBytes = write.readUInt32BE(writeHeadBytes);

@@ -1,8 +1,8 @@
 /**
  * @module
- * What the watermark says, as bytes, and what it proves about a log.
+ * The watermark's format, and the check of a log against it.
  *
- * A slot: magic and version (4), sequence (u64), length of the body (u16), checksum (16) over all the rest,
+ * A slot holds: magic and version (4), sequence (u64), length of the body (u16), checksum (16) over all other bytes,
  * body in CBOR.
  */
 
@@ -19,18 +19,18 @@ const lengthOffset = 12;
 const checksumOffset = 14;
 const bodyOffset = 30;
 
-/** Slots lie on pages of their own, so that no two share a torn write. */
+/** Each slot has its own page, so that a torn write damages only one. */
 export const slotBytes = 4096;
 
-/** What has been durable: a log that holds less has lost it. */
+/** A log position that has been durable. A log that holds less has lost data. */
 export interface Mark {
-  /** The last entry of the log, the log's start when there is none. */
+  /** The log's last entry, or its start if it has none. */
   readonly last: EntryId;
   readonly hardState: HardState;
 }
 
 export interface Slot {
-  /** From 1; the valid slot with the greatest counts. */
+  /** Starts at 1. The valid slot with the highest sequence is the current one. */
   readonly sequence: number;
   readonly mark: Mark;
   readonly identity: NodeIdentity;
@@ -59,7 +59,7 @@ export function encodeSlot({ sequence, mark: { last, hardState }, identity }: Sl
   ];
   const encoded = encodePooled(body);
   assert(bodyOffset + encoded.length <= slotBytes, "a watermark fits its slot");
-  // From the pool, not zeroed: every byte is written below but the checksum's, which counts as zero.
+  // Not zeroed: every byte is written below. The checksum is computed with its own field set to zero.
   const slot = Buffer.allocUnsafe(bodyOffset + encoded.length).fill(0, checksumOffset, bodyOffset);
   slot.set(magic);
   writeU64(slot, sequenceOffset, sequence);
@@ -87,9 +87,9 @@ export function decodeSlot(bytes: Buffer): Slot | null {
 }
 
 /**
- * What the log lacks of what has been durable; null when nothing.
+ * Describes what the log has lost, compared with the mark; null if nothing.
  *
- * A mark below the log's start proves nothing and contradicts nothing: a snapshot stands for it.
+ * A mark below the log's start cannot be checked and shows no loss: a snapshot covers it.
  */
 export function findLoss({ last, hardState }: Mark, contents: LogContents): string | null {
   const held = contents.hardState;
@@ -98,7 +98,7 @@ export function findLoss({ last, hardState }: Mark, contents: LogContents): stri
   }
   const isVoteLost = hardState.votedFor !== null && held.votedFor !== hardState.votedFor;
   if (held.currentTerm === hardState.currentTerm && isVoteLost) {
-    return `its vote of term ${held.currentTerm} is ${held.votedFor ?? "for nobody"}, one for ${hardState.votedFor} was durable`;
+    return `its vote of term ${held.currentTerm} is ${held.votedFor ?? "missing"}, one for ${hardState.votedFor} was durable`;
   }
   if (contents.last.index < last.index) {
     return `it ends at ${contents.last.index}, entry ${last.index} was durable`;

@@ -1,9 +1,9 @@
 /**
  * @module
- * The file of the watermark: slots written in place, synced apart. The seam to a simulated disk.
+ * The watermark's file: slots that are written in place and synced separately. Simulations replace it.
  *
- * The empty file `begun` lies beside it as soon as there is a watermark. A node that has lost log, watermark and state still
- * has its identity. Without `begun`, it would take itself for a new node that has promised nothing.
+ * The empty file `begun` is created next to the first watermark. A node that has lost its log, watermark and state
+ * still has its identity. Without `begun`, it would act as a new node that has never voted or acknowledged anything.
  */
 
 import { closeSync, fdatasync, openSync, writeSync } from "node:fs";
@@ -16,13 +16,13 @@ import { errorCode, writeFileDurably } from "../../disk/files.ts";
 const dataSync = promisify(fdatasync);
 
 export interface SlotFile {
-  /** Names it to an operator. */
+  /** The file's name in error messages. */
   readonly place: string;
-  /** All bytes; null when there has never been such a file. Throws `StorageError` when there was one. */
+  /** The file's contents; null if it has never existed. Throws `StorageError` if it existed and is gone. */
   read(): Promise<Buffer | null>;
-  /** Makes the file, whole and durable, with these bytes. */
+  /** Creates the file atomically and durably. */
   create(bytes: Buffer): Promise<void>;
-  /** Survives the end of the process when it returns, of the machine after the next `sync`. */
+  /** The bytes survive a process crash once this returns, and a power loss after the next `sync`. */
   write(bytes: Buffer, position: number): void;
   sync(): Promise<void>;
   close(): void;
@@ -41,7 +41,7 @@ export class DiskSlotFile implements SlotFile {
   async read(): Promise<Buffer | null> {
     try {
       const bytes = await readFile(this.place);
-      // A crash may have come between the two.
+      // A crash may have come between creating the watermark and creating `begun`.
       if (!(await this.#hasBegun())) await this.#recordBegun();
       return bytes;
     } catch (cause) {

@@ -1,13 +1,13 @@
 /**
  * @module
- * How far this log has been durable, kept beside it: so that a lost tail is noticed.
+ * Records how far the log has been durable, in a separate file, so that a lost tail is detected.
  *
- * A log that has lost its synced tail looks like one that never had it. The watermark is written after each durable write
- * and before its acknowledgement. So it is exact after the death of a process. It is synced in the background. So after the
- * death of a machine, it is at most `syncIntervalMs` and one sync old.
+ * A log that has lost its synced tail looks like one that never had it. The watermark is written after each durable
+ * write and before its acknowledgement, so it is exact after a process crash. It is synced in the background, so after
+ * a power loss it lags by at most `syncIntervalMs` plus one sync.
  *
- * Divergence from a file of two slots: there are three. One holds what is known to be synced, one is being
- * synced, one is written to. So never are all unsynced, and no acknowledgement waits for a background sync.
+ * There are three slots instead of the usual two: one is synced, one is being synced, and one is written to. So one
+ * slot is always durable, and no acknowledgement waits for a background sync.
  */
 
 import { assert } from "../../../base/errors/assert.ts";
@@ -22,15 +22,15 @@ export interface WatermarkOptions {
   readonly identity: NodeIdentity;
   /** Milliseconds from one background sync to the next. */
   readonly syncIntervalMs: number;
-  /** A background sync failed: the node has to end. */
+  /** Called when a background sync fails. The node must stop. */
   readonly onFailure: (cause: unknown) => void;
   readonly startTimer: StartTimer;
 }
 
-/** Calls back once after so many milliseconds, unless what it gives is called before. */
+/** Calls `callback` once after the delay. Returns a function that cancels the timer. */
 export type StartTimer = (callback: () => void, milliseconds: number) => () => void;
 
-/** Of the process, which it does not keep alive: closing syncs too. */
+/** A real timer. It does not keep the process alive, since `close` syncs too. */
 export const startProcessTimer: StartTimer = (callback, milliseconds) => {
   const timer = setTimeout(callback, milliseconds).unref();
   return () => clearTimeout(timer);
@@ -42,12 +42,12 @@ export class Watermark {
   #mark: Mark | null = null;
   #sequence = 0;
   #syncedSequence = 0;
-  /** The slot that holds the newest mark known to be synced: not written to until another one does. */
+  /** The slot with the newest synced mark. It is not written to until another slot has been synced. */
   #stable = 0;
   /** The slot that is written to. */
   #dirty = 1;
   #syncing: Promise<void> | null = null;
-  /** Gives up the next background sync; null when none is due. */
+  /** Cancels the next background sync; null if none is scheduled. */
   #cancelTimer: (() => void) | null = null;
   #failure: { readonly cause: unknown } | null = null;
 
@@ -56,7 +56,10 @@ export class Watermark {
     this.#options = options;
   }
 
-  /** What the file says; null when there is none yet. Throws `StorageError` when it is damaged or another's. */
+  /**
+   * Reads the newest mark; null if there is no file yet. Throws `StorageError` if the file is damaged or belongs to
+   * another log.
+   */
   async open(): Promise<Mark | null> {
     const bytes = await this.#file.read();
     if (bytes === null) return null;
@@ -66,9 +69,9 @@ export class Watermark {
     const newest = Math.max(...slots.map((slot) => slot?.sequence ?? 0));
     const position = slots.findIndex((slot) => slot?.sequence === newest);
     const found = slots[position] ?? null;
-    if (found === null) throw new StorageError(`${this.#file.place} does not verify: none of its slots is whole`);
+    if (found === null) throw new StorageError(`${this.#file.place} does not verify: none of its slots is intact`);
     this.#refuseForeign(found.identity);
-    // A process that was killed has left what it wrote unsynced.
+    // A killed process may have left its last write unsynced.
     await this.#file.sync();
     this.#mark = found.mark;
     this.#sequence = newest;
@@ -78,7 +81,7 @@ export class Watermark {
     return found.mark;
   }
 
-  /** Makes the file of a new log. Durable when it resolves. */
+  /** Creates the file for a new log. Durable when it resolves. */
   async create(mark: Mark): Promise<void> {
     assert(this.#mark === null, "only a new log gets a new watermark");
     const bytes = Buffer.alloc(slotCount * slotBytes);
@@ -93,7 +96,7 @@ export class Watermark {
     return this.#mark;
   }
 
-  /** Writes a mark in place; it survives this process at once, the machine once it is synced. */
+  /** Writes a mark in place. It survives a process crash at once, and a power loss once it is synced. */
   write(mark: Mark): void {
     if (this.#failure !== null) throw this.#failure.cause;
     this.#file.write(encodeSlot(this.#nextSlot(mark)), this.#dirty * slotBytes);
@@ -138,7 +141,7 @@ export class Watermark {
     try {
       await promise;
     } catch (cause) {
-      // A sync that failed says nothing about what is on disk, nor would the next one.
+      // After a failed sync the disk's contents are unknown, even if a later sync succeeds.
       this.#failure = { cause };
       throw cause;
     } finally {

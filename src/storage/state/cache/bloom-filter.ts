@@ -1,10 +1,9 @@
 /**
  * @module
- * Which keys surely were never added: a Bloom filter that grows as keys come.
+ * A Bloom filter that grows as keys are added.
  *
- * Ten bits a key and seven probes: of keys that were not added, some one in a hundred is taken for one that was. A key
- * that was added is never taken for another. It grows by layers, each with room for twice as many as the last, so no key
- * is looked at twice.
+ * Ten bits per key and seven probes give about 1 % false positives, and there are no false negatives. It grows by
+ * adding layers, each with twice the capacity of the last, so keys are never rehashed.
  */
 
 import { mixed } from "./key-hash.ts";
@@ -15,7 +14,7 @@ const firstLayerBits = 2 ** 20;
 
 interface Layer {
   readonly words: Uint32Array;
-  /** Bits, a power of two, less one. */
+  /** The number of bits, a power of two, minus one. */
   readonly mask: number;
   room: number;
 }
@@ -29,17 +28,17 @@ export class BloomFilter {
     this.#grow(firstLayerBits);
   }
 
-  /** Keys that were added, each once; the few that were taken for others are not counted. */
+  /** The number of distinct keys added, without the few false positives. */
   get size(): number {
     return this.#size;
   }
 
-  /** Of memory. */
+  /** Its memory use. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** `hash` is the key's (`hashOfKey`). */
+  /** `hash` comes from `hashOfKey`. */
   add(hash: number): void {
     if (this.mayHold(hash)) return;
     const last = this.#layers.at(-1);
@@ -70,8 +69,8 @@ export class BloomFilter {
 }
 
 /**
- * Each probe is a sum of two hashes (Kirsch and Mitzenmacher, "Less hashing, same performance"). Odd, so that no two
- * probes meet in a layer whose size is a power of two.
+ * Each probe is a sum of two hashes (Kirsch and Mitzenmacher, "Less hashing, same performance"). The stride is odd, so
+ * that no two probes coincide in a layer whose size is a power of two.
  */
 function strideOf(hash: number): number {
   return mixed(hash ^ 0x5bd1e995) | 1;

@@ -1,17 +1,17 @@
 /**
  * @module
- * A hash of a key, for tables in memory: quick, and the same in every process; not one that resists somebody who seeks
- * collisions. Those make such tables slow, never wrong.
+ * A fast key hash for in-memory tables, the same in every process. It does not resist deliberate collisions, which make
+ * these tables slow but never wrong.
  */
 
-/** 32 bits, as a signed number (FNV-1a, and a last step that lets every bit reach every other). */
+/** A signed 32-bit hash: FNV-1a, followed by an avalanche step. */
 export function hashOfKey(key: Uint8Array): number {
   let hash = 0x811c9dc5;
   for (let at = 0; at < key.length; at++) hash = Math.imul(hash ^ (key[at] ?? 0), 0x01000193);
   return mixed(hash);
 }
 
-/** Another hash out of a hash (the last step of MurmurHash3). */
+/** Derives another hash from a hash (the finalizer of MurmurHash3). */
 export function mixed(hash: number): number {
   let bits = hash;
   bits = Math.imul(bits ^ (bits >>> 16), 0x85ebca6b);

@@ -8,32 +8,32 @@
 
 import { allocate } from "../../../kv/rows/bytes.ts";
 
-/** Larger rows would push out too many others. */
+/** Larger rows would evict too many others. */
 const rowBytesMax = 4_096;
-/** Lengths of key and row, before both. */
+/** The lengths of key and row, stored before both. */
 const headBytes = 4;
-/** So many bytes of the ring for each place in the table. */
+/** The table has one slot for this many bytes of the ring. */
 const bytesPerPlace = 128;
-/** A key may stand in any of so many places. */
+/** The table's associativity: how many slots a key may use. */
 const placesPerKey = 4;
 
 export class RecentRows {
   readonly #ring: Uint8Array;
-  /** Where an entry begins, counted from the first that was ever written; -1 for none. */
+  /** Per slot: where its entry starts, in bytes since the first write ever; -1 for none. */
   readonly #places: Float64Array;
-  /** Of the keys whose entries stand there. */
+  /** Per slot: the hash of its key. */
   readonly #hashes: Int32Array;
-  /** Where the next one begins, counted the same way. */
+  /** Where the next entry starts, counted like `#positions`. */
   #end = 0;
 
-  /** `bytes` of memory, a power of two, from 8 KiB on. */
+  /** `bytes` is the size of the ring: a power of two, at least 8 KiB. */
   constructor(bytes: number) {
     this.#ring = new Uint8Array(bytes);
     this.#places = new Float64Array(bytes / bytesPerPlace).fill(-1);
     this.#hashes = new Int32Array(bytes / bytesPerPlace);
   }
 
-  /** A copy of the row; undefined when it is not, or not any more, in here. `hash` is the key's. */
+  /** A copy of the row; undefined if it is not cached. `hash` is the key's. */
   get(key: Uint8Array, hash: number): Uint8Array | undefined {
     const place = this.#places[this.#slotOf(hash)] ?? -1;
     if (place < 0 || this.#end - place > this.#ring.length) return undefined;
@@ -48,7 +48,7 @@ export class RecentRows {
     return row;
   }
 
-  /** What was known of the key counts no more. A row of null is none. */
+  /** Replaces the key's cached row. A null or oversized row only invalidates it. */
   set(key: Uint8Array, hash: number, row: Uint8Array | null): void {
     const slot = this.#slotOf(hash);
     if (row === null || key.length + row.length > rowBytesMax) {
@@ -58,7 +58,7 @@ export class RecentRows {
     const ring = this.#ring;
     const bytes = headBytes + key.length + row.length;
     const left = ring.length - (this.#end % ring.length);
-    // An entry lies in one piece.
+    // An entry never wraps around.
     if (bytes > left) this.#end += left;
     const at = this.#end % ring.length;
     write16(ring, at, key.length);
@@ -70,7 +70,7 @@ export class RecentRows {
     this.#end += bytes;
   }
 
-  /** Where a key of that hash stands; when none does, the one of its places whose entry is the oldest. */
+  /** The slot with that hash; otherwise the slot in its set with the oldest entry. */
   #slotOf(hash: number): number {
     const first = (hash & (this.#places.length / placesPerKey - 1)) * placesPerKey;
     let oldest = first;

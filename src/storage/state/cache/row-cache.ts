@@ -1,10 +1,11 @@
 /**
  * @module
- * Recent rows come from memory, a filter answers for keys that do not exist, everything else is read from disk.
+ * The store's row cache: recent rows come from memory, a Bloom filter rules out keys that do not exist, and everything
+ * else is read from disk.
  *
- * To find that a key is new, LevelDB looks into one file of each level, and into every file of the lowest. It counts these
- * looks: after a thousand, it merges a file with the next level, long before it would have to. So puts of new keys would
- * cost twice the compaction of puts over known ones. The same holds, to a smaller degree, for existing keys that were
+ * To find that a key is new, LevelDB searches one file of each level, and every file of level 0. It counts these seeks,
+ * and after a thousand it compacts a file long before its size requires that. So without the filter, puts of new keys
+ * would cause twice as much compaction as overwrites. The same holds, to a lesser degree, for existing keys that were
  * written some time ago.
  */
 
@@ -16,20 +17,23 @@ import { BloomFilter } from "./bloom-filter.ts";
 import { hashOfKey } from "./key-hash.ts";
 import { RecentRows } from "./recent-rows.ts";
 
-/** Rows that clients name: only these are asked for before they are made. */
+/** The rows whose keys clients choose. Only these are looked up before they exist. */
 const coveredPrefixes: readonly number[] = [rowPrefixes.current, rowPrefixes.session];
 
-/** Of a large batch: in between, the thread serves others. */
+/** How many rows of a large batch are processed before the thread yields. */
 const rowsAtOnce = 8192;
 
 export interface KnownRowsLimits {
-  /** Of memory; a state with more keys than fit is read without a filter. */
+  /** The filter's memory limit. A state with more keys than fit is read without a filter. */
   readonly filterBytesMax: number;
-  /** On disk, of the rows that are covered: reading more for their keys would keep the disk from others for too long. */
+  /**
+   * The most covered rows, in bytes on disk, that are scanned to build the filter. A longer scan would occupy the disk
+   * for too long.
+   */
   readonly learnBytesMax: number;
-  /** Rows that went before the filter is made anew, when they are also half of those that came. */
+  /** The filter is rebuilt once this many rows were removed, and at least half as many as it holds. */
   readonly removedMin: number;
-  /** Of memory, for rows that were written last; a power of two, from 8 KiB on. */
+  /** The memory for recently written rows: a power of two, at least 8 KiB. */
   readonly recentBytes: number;
 }
 
@@ -41,10 +45,10 @@ export const knownRowsDefaults: KnownRowsLimits = {
 };
 
 export interface KnownRowsStorage extends RowReader {
-  /** The rows are among `keys` that are asked for once it has resolved. */
+  /** Once it resolves, `keys` includes the rows. */
   write(rows: RowChanges): Promise<void>;
   keys(from: Uint8Array, to: Uint8Array): AsyncIterable<readonly Uint8Array[]>;
-  /** In files; what is in memory yet does not count. */
+  /** The size on disk. Rows that are still in memory do not count. */
   filedBytes(from: Uint8Array, to: Uint8Array): Promise<number>;
 }
 
@@ -53,18 +57,18 @@ export class KnownRows implements RowReader {
   readonly #limits: KnownRowsLimits;
   readonly #fail: (cause: unknown) => void;
   readonly #recent: RecentRows;
-  /** Holds the key of every covered row; null while it does not. */
+  /** Holds the key of every covered row; null while there is no complete filter. */
   #whole: BloomFilter | null = null;
-  /** Will hold them once all have been read. */
+  /** The filter that is being built. */
   #learning: BloomFilter | null = null;
-  /** Never rejects. */
+  /** Resolves when the latest build has ended. Never rejects. */
   #learnt: Promise<void> = Promise.resolve();
   /** Settles once the last write has; never rejects. */
   #written: Promise<void> = Promise.resolve();
   #removed = 0;
   #isClosed = false;
 
-  /** Begins to read the keys. No write may be under way; `fail` is told when the keys cannot be read. */
+  /** Starts to build the filter. No write may be in flight. `fail` is called if the keys cannot be read. */
   constructor(storage: KnownRowsStorage, fail: (cause: unknown) => void, limits: KnownRowsLimits = knownRowsDefaults) {
     this.#storage = storage;
     this.#fail = fail;
@@ -80,13 +84,13 @@ export class KnownRows implements RowReader {
     if (recent !== undefined) return recent;
     if (this.#whole !== null && !this.#whole.mayHold(hash)) return undefined;
     const stored = this.#storage.get(key);
-    // Of one class with recent rows, so that the code that reads both is compiled once.
+    // Return the same class as for recent rows, so that callers stay monomorphic.
     return stored === undefined ? undefined : asPlain(stored);
   }
 
-  /** Writes the rows, one batch after the other. Rows that clients name are written nowhere else. */
+  /** Writes one batch; one call at a time. All writes of covered rows must go through here. */
   write(rows: RowChanges): Promise<void> {
-    // Before these rows are noted, so that they are noted in what is learnt, too: they may be written while it is.
+    // Start the rebuild first, so that these rows also go into the new filter: its scan may miss them.
     if (this.#isWorn()) this.#learn();
     const writing = rows.length <= rowsAtOnce ? this.#writeFew(rows) : this.#writeMany(rows);
     this.#written = writing.catch(() => undefined);
@@ -98,7 +102,7 @@ export class KnownRows implements RowReader {
     return this.#storage.write(rows);
   }
 
-  /** They are not kept: they would push out all others, and few of them are asked for soon. */
+  /** Does not cache the rows: they would evict all others, and few of them are read soon. */
   async #writeMany(rows: RowChanges): Promise<void> {
     let noted = 0;
     for (const row of rows) {
@@ -117,18 +121,18 @@ export class KnownRows implements RowReader {
     else this.#add(hash);
   }
 
-  /** Resolves once every key has been read, or none is any more. */
+  /** Resolves once the filter is built, or its build was abandoned. */
   learnt(): Promise<void> {
     return this.#learnt;
   }
 
-  /** Resolves once nothing is read from the storage here any more. */
+  /** Resolves once the cache has stopped reading from the storage. */
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#learnt;
   }
 
-  /** Whether so many keys are in it whose rows went that it says little of those that are left. */
+  /** Whether the filter holds too many removed keys to be useful. */
   #isWorn(): boolean {
     if (this.#whole === null || this.#learning !== null) return false;
     return this.#removed >= Math.max(this.#limits.removedMin, this.#whole.size / 2);
@@ -143,7 +147,7 @@ export class KnownRows implements RowReader {
     });
   }
 
-  /** `written`: what was written before, and is in the new filter only by being read. */
+  /** Waits for `written` first: earlier writes get into the new filter only through the scan. */
   async #readKeys(written: Promise<void>): Promise<void> {
     await written;
     const ranges = coveredPrefixes.map(rangeOf);
@@ -167,7 +171,7 @@ export class KnownRows implements RowReader {
     if ((this.#learning ?? this.#whole ?? none).bytes > filterBytesMax) this.#giveUp();
   }
 
-  /** From now on every row is asked for. */
+  /** From now on, every row that is not cached is read from the storage. */
   #giveUp(): void {
     this.#whole = null;
     this.#learning = null;

@@ -1,6 +1,6 @@
 /**
  * @module
- * The changes after a position of the history, in order and whole commands at a time: what watches are fed with.
+ * Reads the changes after a position in the history, in order and a whole command at a time. Watches use it.
  */
 
 import { crc32 } from "node:zlib";
@@ -13,7 +13,7 @@ import { type HistoryReader, verifiedChunk } from "./history-reader.ts";
 
 const chunksAtOnce = 16;
 
-/** Reads up to `revision`, which is the moment's. */
+/** Reads up to `revision`, the revision of the read view. */
 export async function readChanges(history: HistoryReader, revision: number, ask: ChangesAsk): Promise<ChangesRead> {
   const { after } = ask;
   if (!isAbove(afterRevision(revision), after)) return { changes: [], through: after, more: false };
@@ -25,13 +25,13 @@ export async function readChanges(history: HistoryReader, revision: number, ask:
   }
 }
 
-/** Where the chunk begins that holds the first change above the position. */
+/** The start of the chunk that holds the first change above the position. */
 async function startOf(history: HistoryReader, after: ChangePosition): Promise<ChangePosition> {
   const isEnd = after.ordinal === afterRevision(after.revision).ordinal;
   const next = isEnd ? { revision: after.revision + 1, ordinal: 0 } : { ...after, ordinal: after.ordinal + 1 };
   const cursor = history.chunksFrom(next);
   try {
-    // Whoever follows the newest changes finds a chunk that begins right there.
+    // The common case for a reader of the newest changes: a chunk starts exactly there.
     const [row] = await cursor.next(1);
     if (row !== undefined) {
       const first = positionOfHistory(row.key);
@@ -62,7 +62,8 @@ async function readFrom(chunks: Chunks, revision: number, ask: ChangesAsk): Prom
     if (next === undefined) continue;
     if (positionOfHistory(next.key).ordinal === 0)
       return { changes, through: afterRevision(through.revision), more: true };
-    // The last command goes on in the next chunk: it is left for then, unless there is nothing else to give.
+    // The last command continues in the next chunk. Leave it for the next read, unless this read would then make no
+    // progress.
     const before = afterRevision(through.revision - 1);
     if (!isAbove(before, ask.after)) return { changes, through, more: true };
     changes = changes.filter((change) => change.revision <= before.revision);
@@ -90,7 +91,7 @@ function isAbove(one: ChangePosition, other: ChangePosition): boolean {
   return one.revision > other.revision || (one.revision === other.revision && one.ordinal > other.ordinal);
 }
 
-/** Chunks one by one, with a look at the next. */
+/** Iterates over chunks, with a lookahead of one. */
 class Chunks {
   readonly #cursor: RowCursor;
   #read: readonly Row[] = [];

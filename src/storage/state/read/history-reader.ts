@@ -1,11 +1,11 @@
 /**
  * @module
- * The history as of one moment: what a key was at a revision, and which changes came after one
+ * Reads the history in one read view: a key's record at a revision, and the changes after a revision
  * (docs/architecture/data-model.md).
  *
- * A key's past is found backwards. Its current record says at which revision it was made. The chunk of that revision holds
- * the record that it replaced, and so on, one chunk at a time. (`past-search.ts` also looks from the other end.) Chunks that
- * were read lately are kept, since keys that change together stand in the same ones.
+ * A key's history is searched backwards. Its current record names the revision that wrote it. The chunk of that
+ * revision holds the record that it replaced, and so on, one chunk at a time. (`past-search.ts` also searches
+ * forwards.) Recently read chunks are cached, because keys that change together share chunks.
  */
 
 import { crc32 } from "node:zlib";
@@ -22,7 +22,7 @@ import {
 import { type CurrentRecord, decodeRecord, RecordFormatError } from "../../../kv/rows/record.ts";
 import type { RowCursor, RowMoment } from "../state-storage.ts";
 
-/** A verified one. */
+/** A verified chunk of the history. */
 export interface HistoryChunk {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
@@ -53,23 +53,23 @@ export class HistoryReader {
     }
   }
 
-  /** All chunks from this position on. To be closed. */
+  /** A cursor over all chunks from this position on. The caller must close it. */
   chunksFrom(position: ChangePosition): RowCursor {
     return this.#rows.scan({ from: historyKey(position), to: history.to, order: "asc" });
   }
 
-  /** All chunks from the one on that holds the first change above the revision. To be closed. */
+  /** A cursor that starts at the chunk with the first change above the revision. The caller must close it. */
   async chunksAbove(revision: number): Promise<RowCursor> {
     const first = { revision: revision + 1, ordinal: 0 };
     return this.chunksFrom((await this.chunkBefore({ ...first, ordinal: 1 }))?.first ?? first);
   }
 
   /**
-   * One step into a key's past: what it was before the change that made `record`, which is newer than `revision`; or
-   * further back, but not beyond that revision. Null: it was not there.
+   * Takes one step back in a key's history. `record` must be newer than `revision`. Returns the record that it
+   * replaced, or an older one, but none older than the one valid at `revision`. Null: the key did not exist.
    */
   async stepBack(key: Uint8Array, record: CurrentRecord, revision: number): Promise<CurrentRecord | null> {
-    // A key created after the revision was absent or deleted before that: its later versions need no look.
+    // A key created after the revision was absent or deleted before that, so skip its later versions.
     const isNewer = record.kind === "value" && record.createRevision > revision;
     const changedAt = isNewer ? record.createRevision : record.modRevision;
     for (const chunk of this.#kept) {
@@ -97,7 +97,10 @@ export function verifiedChunk(key: Uint8Array, value: Uint8Array): HistoryChunk 
   return { key, value, first: positionOfHistory(key), lastRevision: lastRevisionOfChunk(value) };
 }
 
-/** What the chunk's first change of the key above that revision replaced; undefined when it has none. */
+/**
+ * The record replaced by the chunk's first change to the key above `revision`; undefined if the chunk has no such
+ * change.
+ */
 export function replacedAfter(
   chunk: HistoryChunk,
   key: Uint8Array,

@@ -1,8 +1,8 @@
 /**
  * @module
- * Finds what a key was at a revision. It searches from both ends: back from the present, version by version, and forward
- * from that revision, chunk by chunk, to the key's first change above it. The first is quick for a key that seldom changed,
- * the second for one that changed ten thousand times since.
+ * Finds a key's record at a past revision. It searches from both ends: back from the present, version by version, and
+ * forward from that revision, chunk by chunk, to the key's first change above it. The first is fast for a key that
+ * seldom changed, the second for one that changed ten thousand times since.
  */
 
 import { assert } from "../../../base/errors/assert.ts";
@@ -10,7 +10,9 @@ import { type CurrentRecord, RecordFormatError } from "../../../kv/rows/record.t
 import type { RowCursor } from "../state-storage.ts";
 import { type HistoryReader, replacedAfter, verifiedChunk } from "./history-reader.ts";
 
-/** Most keys have changed a few times since, if at all. */
+/**
+ * How many backward steps come before the forward search starts. Most keys have changed only a few times, if at all.
+ */
 const stepsBackAlone = 2;
 const chunksAtOnce = 16;
 
@@ -22,7 +24,7 @@ export class PastSearch {
   #stepsBack = 0;
   #onward: RowCursor | null = null;
 
-  /** `record` is what the key is now, null when nothing is known of it. */
+  /** `record` is the key's current record, or null if it has none. */
   constructor(history: HistoryReader, key: Uint8Array, record: CurrentRecord | null, revision: number) {
     this.#history = history;
     this.#key = key;
@@ -30,25 +32,28 @@ export class PastSearch {
     this.#revision = revision;
   }
 
-  /** Whether `record` is what the key was at the revision. */
+  /** Whether `record` is the key's record at the revision. */
   get found(): boolean {
     return this.#record === null || this.#record.modRevision <= this.#revision;
   }
 
-  /** Null: the key was not there. */
+  /** Null if the key did not exist. */
   get record(): CurrentRecord | null {
     return this.#record;
   }
 
-  /** One version back, and from the third on as much of the history as a cursor gives at once. Throws `RecordFormatError`. */
+  /**
+   * Steps back one version. From the third step on, it also searches one batch of chunks forward. Throws
+   * `RecordFormatError`.
+   */
   async step(): Promise<void> {
     const record = this.#record;
-    assert(record !== null && !this.found, "what is found is not looked for");
+    assert(record !== null && !this.found, "a finished search takes no more steps");
     this.#record = await this.#history.stepBack(this.#key, record, this.#revision);
     if (!this.found && ++this.#stepsBack > stepsBackAlone) await this.#stepOn();
   }
 
-  /** To be called when it is over, before the moment is closed. */
+  /** Call it when the search is done, before the read view is closed. */
   async close(): Promise<void> {
     await this.#onward?.close();
   }

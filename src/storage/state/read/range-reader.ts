@@ -1,6 +1,7 @@
 /**
  * @module
- * Listing keys as of a revision: the rows of one moment in order, and the past of those that have changed since.
+ * Lists keys as of a revision: scans the rows of a read view in order, and searches the history for keys that have
+ * changed since.
  */
 
 import { crc32 } from "node:zlib";
@@ -14,7 +15,7 @@ import { verified, verifiedNow } from "../verify/verified.ts";
 import type { HistoryReader } from "./history-reader.ts";
 import { PastSearch } from "./past-search.ts";
 
-/** Steps into the past that one step of a listing takes at most. */
+/** The most history search steps in one step of a listing. */
 const searchStepsMax = 64;
 const rowsAtOnce = 256;
 
@@ -24,7 +25,7 @@ export class RangeReader implements RangeCursor {
   readonly #rows: RowCursor | null;
   #read: readonly Row[] = [];
   #place = 0;
-  /** A key whose past is being looked for. */
+  /** The key whose history is being searched. */
   #sought: { readonly key: Uint8Array; readonly search: PastSearch } | null = null;
 
   constructor(query: RangeQuery, rows: RowMoment, history: HistoryReader) {

@@ -1,6 +1,6 @@
 /**
  * @module
- * The state as of one moment, answered from its rows: the same for LevelDB and memory.
+ * A read view of the state, implemented on its rows: the same for LevelDB and memory.
  */
 
 import { crc32 } from "node:zlib";
@@ -92,7 +92,7 @@ export class RowStateMoment implements StateMoment {
   }
 
   async getAt(key: Uint8Array, revision: number, isWanted: () => boolean): Promise<KeyRecord | undefined> {
-    assert(this.availabilityOf(revision) === "readable", "only a readable revision is asked for");
+    assert(this.availabilityOf(revision) === "readable", "the requested revision is readable");
     const present = verifiedNow(() => this.#current(key));
     const search = new PastSearch(this.#history, key, present, revision);
     try {
@@ -108,12 +108,12 @@ export class RowStateMoment implements StateMoment {
   }
 
   range(query: RangeQuery): RangeCursor {
-    assert(this.availabilityOf(query.revision) === "readable", "only a readable revision is asked for");
+    assert(this.availabilityOf(query.revision) === "readable", "the requested revision is readable");
     return new RangeReader(query, this.#rows, this.#history);
   }
 
   async changes(ask: ChangesAsk): Promise<ChangesRead> {
-    assert(ask.after.revision >= this.historyFrom, "only changes that are still here are asked for");
+    assert(ask.after.revision >= this.historyFrom, "the requested changes are still in the history");
     return verified(() => readChanges(this.#history, this.revision, ask));
   }
 
@@ -130,7 +130,7 @@ export class RowStateMoment implements StateMoment {
       if (step.done === true) {
         const draft = step.value;
         if (draft.kind !== "draft") return draft;
-        assert(draft.changes.length === 0, "only a transaction that reads is answered here");
+        assert(draft.changes.length === 0, "a read view runs only read-only transactions");
         return { kind: "txn", succeeded: draft.succeeded, results: draft.results };
       }
       const missing = step.value;
@@ -179,7 +179,7 @@ export class RowStateMoment implements StateMoment {
     return leaseOf(numberOfKey(rowKey), lease, this.#meta.termStartTime);
   }
 
-  /** So many rows, or all that there are. */
+  /** Reads up to `rowsMax` rows. */
   async #read(scan: Scan, rowsMax: number): Promise<readonly Row[]> {
     const cursor = this.#rows.scan(scan);
     const rows: Row[] = [];

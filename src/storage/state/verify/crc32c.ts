@@ -1,11 +1,11 @@
 /**
  * @module
- * CRC-32C, by which LevelDB seals its blocks; node:zlib has only the other polynomial.
+ * CRC-32C, the checksum of LevelDB's blocks. node:zlib has only CRC-32, with another polynomial.
  */
 
 /** Castagnoli's polynomial, its bits reversed. */
 const polynomial = 0x82f63b78;
-/** At 256 k + byte: what `byte` does to the sum when k bytes follow it. So eight bytes are taken a step. */
+/** Slicing-by-8: entry 256 k + byte is the contribution of `byte` to the checksum when k bytes follow it. */
 const table: Int32Array = makeTable();
 
 export function crc32c(bytes: Uint8Array): number {
@@ -29,7 +29,7 @@ export function crc32c(bytes: Uint8Array): number {
   return ~sum >>> 0;
 }
 
-/** Of the lowest byte. */
+/** Looks up the contribution of the lowest 8 bits of `byte`. */
 function effect(following: number, byte: number): number {
   return table[(following << 8) | (byte & 255)] as number;
 }

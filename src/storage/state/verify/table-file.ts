@@ -1,10 +1,10 @@
 /**
  * @module
- * Verifies a table of LevelDB, a file of sorted rows that is written once and never changed.
+ * Verifies a LevelDB table: an immutable file of sorted rows.
  *
- * LevelDB compares the checksums of blocks only when it is asked to, and `level` does not let one ask. A flipped bit
- * in a key would make that key one that does not exist. The format is that of `table_format.md` of LevelDB: blocks,
- * then two indexes of them, then a footer that says where these are.
+ * LevelDB verifies block checksums only on request, and `level` has no option for that. A flipped bit in a key would
+ * silently make the key disappear. The format is in LevelDB's `table_format.md`: blocks, then two index blocks, then a
+ * footer that points to both.
  */
 
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
@@ -12,15 +12,15 @@ import { crc32c } from "./crc32c.ts";
 
 const footerBytes = 48;
 const magic = 0xdb4775248b80fb57n;
-/** After each block: how it is compressed, and its checksum. */
+/** Each block is followed by its compression type and its checksum. */
 const sealBytes = 5;
-/** Added to a checksum that is stored, so that one over bytes that hold checksums stays a good one. */
+/** LevelDB masks stored checksums with this, because a CRC over data that contains CRCs is weak. */
 const maskDelta = 0xa282ead8;
 const notCompressed = 0;
 /** Bounds what a damaged footer makes `read` allocate. A block ends with the first row above 64 KiB; a row has 17 MiB at most. */
 const blockBytesMax = 64 * 1024 * 1024;
 
-/** Where a block begins, and how long it is without its seal. */
+/** A block's offset, and its length without the trailer. */
 interface Handle {
   readonly offset: number;
   readonly bytes: number;
@@ -28,7 +28,7 @@ interface Handle {
 
 class Damage extends Error {}
 
-/** What is wrong with the file, in words; null when each of its blocks is what was written. Throws when it cannot be read. */
+/** Describes the file's damage; null if all of its blocks are intact. Throws if it cannot be read. */
 export function inspectTable(path: string): string | null {
   const file = openSync(path, "r");
   try {
@@ -50,29 +50,30 @@ function inspect(file: number, size: number): void {
   const metaIndex = handles.handle();
   const index = handles.handle();
   const end = size - footerBytes;
-  // By where they begin. Nothing seals the footer: if it names another block as an index, some are missing.
+  // Block lengths by offset. The footer has no checksum: if it points to the wrong index block, the lengths do not add
+  // up.
   const verified = new Map<number, number>();
   const verify = (block: Handle): Buffer => {
     verified.set(block.offset, block.bytes + sealBytes);
     return readBlock(file, block, end);
   };
-  // The first names the filter, which can hide a key as well.
+  // The meta index points to the filter block, whose damage can also hide a key.
   for (const each of [metaIndex, index]) for (const block of blocksOf(verify(each))) verify(block);
   let bytes = 0;
   for (const length of verified.values()) bytes += length;
   if (bytes !== end) throw new Damage("its footer does not lead to all of its blocks");
 }
 
-/** An index is a block too: rows whose value says where a block is. */
+/** An index is a block whose values are block handles. */
 function blocksOf(index: Buffer): readonly Handle[] {
   if (index.length < 4) throw new Damage("its index is cut off");
   const restarts = index.readUInt32LE(index.length - 4);
   const rows = new Varints(index.subarray(0, Math.max(0, index.length - 4 - restarts * 4)));
   const found: Handle[] = [];
   while (!rows.isAtEnd) {
-    rows.next(); // Bytes that the key shares with the one before.
+    rows.next(); // The length of the prefix shared with the previous key.
     const keyBytes = rows.next();
-    rows.next(); // Bytes of the value, which says so itself.
+    rows.next(); // The value's length, not needed: a handle is self-delimiting.
     rows.skip(keyBytes);
     found.push(rows.handle());
   }
@@ -100,7 +101,7 @@ function read(file: number, { offset, bytes }: Handle): Buffer {
   return taken;
 }
 
-/** Numbers of seven bits a byte, the lowest first, and what stands between them. */
+/** Reads varints (seven bits per byte, lowest first), and skips the bytes between them. */
 class Varints {
   readonly #bytes: Buffer;
   #at = 0;

@@ -1,12 +1,12 @@
 /**
  * @module
- * What a reader makes of a row that is not what was written.
+ * Converts the decoding error of a damaged row into a `StorageError`.
  */
 
 import { StorageError } from "../../../base/errors/balsa-error.ts";
 import { RecordFormatError } from "../../../kv/rows/record.ts";
 
-/** As `decode`, but a damaged row is the failure of a disk. */
+/** Calls `decode`, and reports a damaged row as a disk failure. */
 export function verifiedNow<Decoded>(decode: () => Decoded): Decoded {
   try {
     return decode();
@@ -15,7 +15,7 @@ export function verifiedNow<Decoded>(decode: () => Decoded): Decoded {
   }
 }
 
-/** As `verifiedNow`, of what is read on the way. */
+/** The asynchronous form of `verifiedSync`. */
 export async function verified<Decoded>(decode: () => Decoded | Promise<Decoded>): Promise<Decoded> {
   try {
     return await decode();

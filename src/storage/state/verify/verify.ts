@@ -1,7 +1,7 @@
 /**
  * @module
- * Is a state that was found on disk a true prefix of what was written?
- * (docs/architecture/storage.md, "What is durable when".)
+ * Checks that a state on disk is a gapless prefix of what was written (docs/architecture/storage.md, "What is durable
+ * when").
  */
 
 import { crc32 } from "node:zlib";
@@ -12,9 +12,9 @@ import type { RedoFile } from "../redo-file.ts";
 import type { StateStorage } from "../state-storage.ts";
 
 export type Verification =
-  /** Whatever happened, replay starts at `meta.appliedIndex`. */
+  /** The state is consistent. Replay continues after `meta.appliedIndex`. */
   | { readonly kind: "prefix"; readonly meta: StateMeta }
-  /** Not to be believed: rebuild it. `reason` says what is wrong, for the operator. */
+  /** The state must be rebuilt. `reason` explains why, for the operator. */
   | { readonly kind: "damaged"; readonly reason: string };
 
 /** Checks that the numbered rows have no gap and end with the batch that the meta row names. */
@@ -27,7 +27,7 @@ export async function verifyState(storage: StateStorage): Promise<Verification> 
   }
 }
 
-/** As `verifyState`, with the batch that was pending when the last process ended, if LevelDB lacks it. */
+/** Like `verifyState`, and also writes the batch that was pending when the last process ended, if LevelDB lacks it. */
 export async function verifyAndRedo(
   storage: StateStorage,
   file: Pick<RedoFile, "load" | "remove">,
@@ -38,7 +38,7 @@ export async function verifyAndRedo(
   if (batch === null) return found;
   const isNext = batch.number === found.meta.batch + 1 && batch.afterIndex === found.meta.appliedIndex;
   if (isNext) await storage.write(batch.rows);
-  // After a power cut, the state may come to the same number and index again, by other batches.
+  // Remove the file: after a power loss, different batches may bring the state to the same number and index again.
   await file.remove();
   return isNext ? await verifyState(storage) : found;
 }
@@ -49,7 +49,7 @@ async function verify(storage: StateStorage): Promise<Verification> {
   if (row === undefined) {
     const all = { from: new Uint8Array(0), to: Uint8Array.of(255), rowsMax: 1, bytesMax: 1 };
     const isEmpty = (await storage.read(all)).length === 0;
-    return isEmpty ? { kind: "prefix", meta: emptyMeta } : damaged("it does not say where it stands");
+    return isEmpty ? { kind: "prefix", meta: emptyMeta } : damaged("its meta row is missing");
   }
   const meta = decodeMeta(row, crc32);
   let expected = Math.max(1, meta.batch - batchRowsKept + 1);
@@ -62,7 +62,7 @@ async function verify(storage: StateStorage): Promise<Verification> {
   if (expected !== meta.batch + 1) return damaged(`batch ${expected} is missing`);
   const last = storage.get(batchKey(meta.batch));
   if (last === undefined || decodeBatchRow(meta.batch, last, crc32) !== meta.appliedIndex)
-    return damaged(`batch ${meta.batch} does not end where the state stands`);
+    return damaged(`batch ${meta.batch} does not end at the state's applied index`);
   return { kind: "prefix", meta };
 }
 

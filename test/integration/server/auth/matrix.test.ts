@@ -1,7 +1,7 @@
 /**
  * @module
- * Each route of the code's own table, with each kind of operation, for each kind of token. A new route without a line here
- * fails it.
+ * Tests every route in the route table with each kind of operation and token. A new route without an entry here fails
+ * the test.
  */
 
 import { randomUUID } from "node:crypto";
@@ -24,7 +24,7 @@ const senders = {
 } as const satisfies Record<string, TokenRights>;
 type Sender = keyof typeof senders;
 
-/** Who may, beside `admin`. */
+/** The senders that are allowed, besides `admin`. */
 const anybody: readonly Sender[] = ["reader", "writer", "both", "stranger", "observer", "cached", "nothing"];
 const observers: readonly Sender[] = ["observer"];
 const readers: readonly Sender[] = ["reader", "both"];
@@ -34,7 +34,7 @@ const anyWriter: readonly Sender[] = ["writer", "both", "stranger"];
 const nobody: readonly Sender[] = [];
 
 interface Operation extends Ask {
-  /** As the request has it. */
+  /** The request target, as sent. */
   readonly target: string;
   readonly allowed: readonly Sender[];
 }
@@ -48,7 +48,7 @@ const get = { get: { key: "a/1" } };
 const compare = { key: "a/1", op: "=" };
 const base64Url = encodeURIComponent(Buffer.from("a/").toString("base64"));
 
-/** By method and path of the table. */
+/** Keyed by the method and path in the route table. */
 const operations: Readonly<Record<string, readonly Operation[]>> = {
   "GET /key/*": [
     { target: "/key/a/1", allowed: readers },
@@ -146,7 +146,7 @@ const operations: Readonly<Record<string, readonly Operation[]>> = {
   "DELETE /cache/:id": [{ target: "/cache/unknown", allowed: nobody }],
 };
 
-describe("who may do what", () => {
+describe("the permission matrix", () => {
   let node: FakeNode;
   let lease: string;
   const asks = new Map<Sender, Ask>();
@@ -163,7 +163,7 @@ describe("who may do what", () => {
     lease = JSON.parse(String(made.body)).id;
   });
 
-  /** Some of the requests delete it. */
+  /** Some requests delete what this creates. */
   beforeEach(async () => {
     const held = await ask(node.port, "PUT", `/key/a/held?lease=${lease}`, { ...asks.get("admin"), body: "v" });
     expect(held.status).to.equal(204);
@@ -183,7 +183,7 @@ describe("who may do what", () => {
   }
 
   for (const { method, path } of everyEndpoint()) {
-    it(`is said for ${method} ${path}`, async () => {
+    it(`holds for ${method} ${path}`, async () => {
       const tried = operations[`${method} ${path}`];
       if (tried === undefined) throw new Error("this route has no line in the table of operations");
       for (const operation of tried) {
@@ -196,7 +196,7 @@ describe("who may do what", () => {
         }
         const expected = [...asks.keys()].filter((name) => name === "admin" || operation.allowed.includes(name));
         expect(passed, `${operation.target} ${String(operation.body)}`).to.deep.equal(expected);
-        // Another one each time: the same again would be answered later.
+        // A new token each time: a repeated one would get a delayed response.
         for (const headers of [{}, { authorization: `Bearer ${randomUUID()}` }])
           expect(await statusOf(method, operation, { headers }), operation.target).to.satisfy(
             (status: number) => (status === 401) !== isOpen,

@@ -4,7 +4,7 @@ import { type Ask, ask, problemOf, type Reply } from "../../../support/server/cl
 import { FakeNode } from "../../../support/server/fake-node.ts";
 import { describeEachWay } from "../../../support/server/ways.ts";
 
-describeEachWay("http: what every answer about data says", () => {
+describeEachWay("http: a response to a data request", () => {
   let node: FakeNode;
 
   beforeEach(async () => {
@@ -20,7 +20,7 @@ describeEachWay("http: what every answer about data says", () => {
   const put = (key: string, body = "v"): Promise<Reply> => to("PUT", `/key/${key}`, { body });
   const revisionOf = ({ headers }: Reply): number => Number(headers["balsa-revision"] ?? Number.NaN);
 
-  it("is its revision, also when it refuses because of what the state is", async () => {
+  it("carries its revision, even when the state causes an error", async () => {
     for (const key of ["a", "b", "c", "d"]) await put(key);
     await to("POST", "/compact", { body: '{"revision":3}' });
     const stale = { "balsa-timeout": "30ms", "balsa-min-revision": "9" };
@@ -51,7 +51,7 @@ describeEachWay("http: what every answer about data says", () => {
     }
   });
 
-  it("is its revision, whatever was asked", async () => {
+  it("carries its revision for every kind of request", async () => {
     await put("a");
     const bodies = {
       pairs: { body: '{"b":"1"}' },
@@ -69,7 +69,7 @@ describeEachWay("http: what every answer about data says", () => {
     expect(revisionOf(await to("DELETE", "/key/c"))).to.equal(5);
   });
 
-  it("does not count what changes no key", async () => {
+  it("keeps the revision when no key changes", async () => {
     await put("a");
     await put("a");
     const granted = await to("POST", "/lease", { body: '{"ttl":"30s"}' });
@@ -88,7 +88,7 @@ describeEachWay("http: what every answer about data says", () => {
     expect(revisionOf(await put("a"))).to.equal(3);
   });
 
-  it("counts the versions of a key from 1, anew after it was deleted", async () => {
+  it("counts a key's versions from 1, and again from 1 after a delete", async () => {
     const json = { headers: { accept: "application/json" } };
     const counted = async (): Promise<unknown> => {
       const { createRevision, modRevision, version } = JSON.parse((await to("GET", "/key/a", json)).body.toString());
@@ -102,7 +102,7 @@ describeEachWay("http: what every answer about data says", () => {
     expect(await counted()).to.deep.equal({ createRevision: 4, modRevision: 4, version: 1 });
   });
 
-  it("lists a thousand items when it is not told how many", async () => {
+  it("lists 1000 items by default", async () => {
     const keys = Array.from({ length: 1001 }, (_, at) => [`k${String(at).padStart(4, "0")}`, ""]);
     await to("POST", "/key", { body: JSON.stringify(Object.fromEntries(keys)) });
     const first = JSON.parse((await to("GET", "/keys")).body.toString());
@@ -113,7 +113,7 @@ describeEachWay("http: what every answer about data says", () => {
     expect(JSON.parse((await to("GET", "/keys?limit=10000")).body.toString()).items).to.have.length(1001);
   });
 
-  it("is a problem with all its members when it refuses, and without a body for HEAD", async () => {
+  it("is a complete problem document on error, without a body for HEAD", async () => {
     const reply = await to("GET", "/key/none");
     expect(reply.headers["content-type"]).to.equal("application/problem+json");
     expect(JSON.parse(reply.body.toString())).to.deep.equal({
@@ -128,7 +128,7 @@ describeEachWay("http: what every answer about data says", () => {
     expect([head.status, head.body.length]).to.deep.equal([404, 0]);
   });
 
-  it("is 200 at /livez while the process works, also without a leader", async () => {
+  it("is 200 at /livez while the process works, even without a leader", async () => {
     node.leaderId = null;
     node.tellLeadership();
     expect((await to("GET", "/livez")).status).to.equal(200);

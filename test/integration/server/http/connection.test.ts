@@ -9,7 +9,7 @@ import { describeEachWay } from "../../../support/server/ways.ts";
 
 const host = "Host: localhost\r\n";
 const deletion = `DELETE /key/a HTTP/1.1\r\n${host}\r\n`;
-/** More than may wait behind an earlier one. */
+/** More than the pipelining limit. */
 const many = 40;
 const takenMax = 1 + manualOptions.pipelinedMax;
 
@@ -34,7 +34,7 @@ describeEachWay("http: a connection with many requests at once", () => {
 
   afterEach(() => server.stop(0));
 
-  /** Each with its own revision, from 1. */
+  /** Responds to each request with its own revision, from 1. */
   function answerAll(): void {
     while (answered < backend.submitted.length) {
       answered++;
@@ -62,7 +62,7 @@ describeEachWay("http: a connection with many requests at once", () => {
     [...reply.matchAll(/Balsa-Revision: (\d+)/g)].map(([, revision]) => Number(revision));
   const upTo = (count: number): number[] => Array.from({ length: count }, (_, at) => at + 1);
 
-  it("answers all of them in order, and takes no more at a time than its bound", async () => {
+  it("responds to all in order, and accepts no more at a time than its limit", async () => {
     answerAsTheyCome();
     const connection = new RawConnection(port);
     connection.socket.write(deletion.repeat(many));
@@ -73,7 +73,7 @@ describeEachWay("http: a connection with many requests at once", () => {
     connection.socket.destroy();
   });
 
-  it("answers those of a client that has closed its half", async () => {
+  it("responds to a client that has half-closed", async () => {
     answerAsTheyCome();
     const connection = new RawConnection(port);
     connection.socket.end(deletion.repeat(many));
@@ -92,7 +92,7 @@ describeEachWay("http: a connection with many requests at once", () => {
     connection.socket.destroy();
   });
 
-  it("takes a body that comes in pieces when its turn has come", async () => {
+  it("accepts a body that arrives in pieces once its request is next", async () => {
     answerAsTheyCome();
     const connection = new RawConnection(port);
     const body = "x".repeat(400);
@@ -104,7 +104,7 @@ describeEachWay("http: a connection with many requests at once", () => {
     connection.socket.destroy();
   });
 
-  it("asks the node in the order in which they came, and for a read only once the writes before it are answered", async () => {
+  it("submits requests in order, and a read only after earlier writes have completed", async () => {
     const connection = new RawConnection(port);
     const put = `PUT /key/a HTTP/1.1\r\n${host}Content-Length: 1\r\n\r\nx`;
     const read = `GET /key/a HTTP/1.1\r\n${host}\r\n`;
@@ -125,9 +125,9 @@ describeEachWay("http: a connection with many requests at once", () => {
     connection.socket.destroy();
   });
 
-  it("takes a body whose pieces came while an earlier request waited", async () => {
+  it("accepts a body whose pieces arrived while an earlier request waited", async () => {
     const connection = new RawConnection(port);
-    // The server reads each piece before it answers what came later on another connection.
+    // The server reads each piece before it responds to a later request on another connection.
     const say = async (piece: string): Promise<void> => {
       connection.socket.write(piece);
       await ask(port, "GET", "/livez");
@@ -145,14 +145,14 @@ describeEachWay("http: a connection with many requests at once", () => {
     connection.socket.destroy();
   });
 
-  it("answers all that came ahead of what cannot be parsed, then says so", async () => {
+  it("responds to all requests before a malformed one, then reports the error", async () => {
     answerAsTheyCome();
     const reply = await exchangeRaw(port, `${deletion.repeat(many)}nonsense\r\n\r\n`);
     expect(revisionsIn(reply)).to.deep.equal(upTo(many));
     expect(reply).to.match(/HTTP\/1\.1 400 Bad Request\r\n[^]*"code":"BAD_REQUEST"[^}]*}$/);
   });
 
-  it("says once that the last of them broke off", async () => {
+  it("reports once that the last request was truncated", async () => {
     answerAsTheyCome();
     const broken = `PUT /key/a HTTP/1.1\r\n${host}Transfer-Encoding: chunked\r\n\r\nzz\r\n`;
     const reply = await exchangeRaw(port, deletion.repeat(many) + broken);
@@ -161,14 +161,14 @@ describeEachWay("http: a connection with many requests at once", () => {
     expect(backend.submitted.length).to.equal(many);
   });
 
-  it("does not blame the client for a request that it has not read", async () => {
+  it("does not time out a request that it has not read yet", async () => {
     await server.stop(0);
     await serve(manualOptions.headersTimeoutMs);
     const connection = new RawConnection(port);
     const taken = submitted(takenMax);
     connection.socket.write(`${deletion.repeat(many)}DELETE /key/a HTTP/1.1\r\n`);
     await taken;
-    // One that is really slow is told so: by then the other would have been, too.
+    // A really slow request gets a 408. By then the other would have had one too.
     expect(await exchangeRaw(port, "DELETE /key/a HTTP/1.1\r\n")).to.match(/^HTTP\/1\.1 408 /);
     answerAsTheyCome();
     answerAll();
@@ -210,7 +210,7 @@ describeEachWay("http: a client that waits for 100 Continue", () => {
   ];
 
   for (const [what, status, line, fields = ""] of refused) {
-    it(`is answered ${status} at once: ${what}`, async () => {
+    it(`gets ${status} at once: ${what}`, async () => {
       const length = /^(?:Content-Length|Transfer)/.test(fields) ? "" : "Content-Length: 4\r\n";
       const connection = new RawConnection(port);
       connection.socket.write(`${line} HTTP/1.1\r\n${host}${expecting}${length}${fields}\r\n`);
@@ -221,7 +221,7 @@ describeEachWay("http: a client that waits for 100 Continue", () => {
     });
   }
 
-  it("is told to go on when its body is wanted", async () => {
+  it("gets it when its body is needed", async () => {
     const connection = new RawConnection(port);
     connection.socket.write(`PUT /key/a HTTP/1.1\r\n${host}${expecting}Content-Length: 4\r\n\r\n`);
     expect(await connection.until("\r\n\r\n")).to.equal("HTTP/1.1 100 Continue\r\n\r\n");
@@ -233,7 +233,7 @@ describeEachWay("http: a client that waits for 100 Continue", () => {
     connection.socket.destroy();
   });
 
-  it("is told so in its turn behind other requests", async () => {
+  it("gets it in order behind other requests", async () => {
     const connection = new RawConnection(port);
     const submitted = new Promise<void>((resolve) => {
       backend.onSubmit = resolve;
@@ -246,10 +246,10 @@ describeEachWay("http: a client that waits for 100 Continue", () => {
   });
 });
 
-describe("http: the silence of a connection", () => {
+describe("http: the idle time of a connection", () => {
   const useFakeClock = fakeClocks({ withNow: true });
 
-  it("is measured from when HTTP can be spoken, not from the beginning of a handshake", () => {
+  it("is measured from the end of the TLS handshake, not from its start", () => {
     const clock = useFakeClock();
     const options = { pipelinedMax: 1, onTurn: () => undefined };
     const connection = new Connection(new Socket(), options);

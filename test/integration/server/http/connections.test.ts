@@ -8,13 +8,13 @@ const host = "Host: localhost\r\n";
 const read = `GET /key/a?level=stale HTTP/1.1\r\n${host}\r\n`;
 const refusedConnectionsMax = 5;
 
-describeEachWay("http: more connections than are served", () => {
+describeEachWay("http: connections beyond the limit", () => {
   let backend: ManualBackend;
   let server: ManualServer;
   let port: number;
   let served: RawConnection;
 
-  /** The only place is taken. */
+  /** Occupies the only connection slot. */
   beforeEach(async () => {
     backend = new ManualBackend();
     const limits = { connectionsMax: 1, refusedConnectionsMax, headersTimeoutMs: 20_000, requestTimeoutMs: 20_000 };
@@ -27,7 +27,7 @@ describeEachWay("http: more connections than are served", () => {
 
   afterEach(() => server.stop(0));
 
-  it("refuses requests, and goes on with the connection that is served", async () => {
+  it("rejects their requests, and keeps serving the existing connection", async () => {
     expect(await exchangeRaw(port, read)).to.match(
       /^HTTP\/1\.1 503 [^]*Retry-After: 1\r\n[^]*Connection: close\r\n[^]*"code":"OVERLOADED"/,
     );
@@ -44,7 +44,7 @@ describeEachWay("http: more connections than are served", () => {
     await served.until("KEY_NOT_FOUND", 2);
   });
 
-  it("still answers who asks how the node and its cluster are", async () => {
+  it("still serves health and status requests", async () => {
     backend.metrics = async () => ({ contentType: "text/plain", text: "up 1\n" });
     backend.onSubmit = () => backend.answer(1, { kind: "done", created: false, body: { members: [] } });
     const answers = {
@@ -62,13 +62,13 @@ describeEachWay("http: more connections than are served", () => {
     expect((await ask(port, "HEAD", "/livez?")).status).to.equal(200);
   });
 
-  it("takes one request of each", async () => {
+  it("accepts one request on each", async () => {
     const reply = await exchangeRaw(port, `GET /livez HTTP/1.1\r\n${host}\r\nDELETE /key/a HTTP/1.1\r\n${host}\r\n`);
     expect(reply).to.match(/^HTTP\/1\.1 200 [^]*Connection: close[^]*{"live":true}$/);
     expect(backend.submitted).to.deep.equal([]);
   });
 
-  it("ends those that do not ask in time, and tells why if they had begun", async () => {
+  it("closes those that send no request in time, with an error if one had started", async () => {
     const silent = new RawConnection(port);
     const slow = new RawConnection(port);
     slow.socket.write("GET /livez HTTP/1.1\r\n");
@@ -76,7 +76,7 @@ describeEachWay("http: more connections than are served", () => {
     expect(await slow.closed()).to.match(/^HTTP\/1\.1 503 [^]*"code":"OVERLOADED"/);
   });
 
-  it("keeps few of those that say nothing, and answers the newest", async () => {
+  it("keeps few idle ones, and serves the newest", async () => {
     const silent = Array.from({ length: 4 * refusedConnectionsMax }, () => new RawConnection(port));
     const reply = await ask(port, "GET", "/livez");
     expect(reply.status).to.equal(200);
@@ -84,9 +84,9 @@ describeEachWay("http: more connections than are served", () => {
     for (const { socket } of silent) socket.destroy();
   });
 
-  it("serves one that asks when a place has become free", async () => {
+  it("serves one whose request arrives after a slot is freed", async () => {
     const guest = new RawConnection(port);
-    // Once a later one is answered, this one has been accepted.
+    // Once a later connection gets a response, this one has been accepted.
     await ask(port, "GET", "/livez");
     served.socket.end();
     await served.closed();

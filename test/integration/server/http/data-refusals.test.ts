@@ -158,7 +158,7 @@ const transactions: readonly Case[] = [
   ],
 ];
 
-describeEachWay("http: refusals of data requests", () => {
+describeEachWay("http: invalid data requests", () => {
   let node: FakeNode;
 
   beforeEach(async () => {
@@ -172,7 +172,7 @@ describeEachWay("http: refusals of data requests", () => {
 
   for (const [group, cases] of Object.entries({ conditions, leases, ranges, transactions })) {
     for (const [what, method, target, extra] of cases) {
-      it(`answers ${what} with 400 (${group})`, async () => {
+      it(`rejects ${what} with 400 (${group})`, async () => {
         const reply = await ask(node.port, method, target, extra);
         expect(problemOf(reply)).to.include({ code: "BAD_REQUEST", status: 400, outcome: "not-applied" });
         expect(node.asked).to.deep.equal([]);
@@ -181,7 +181,7 @@ describeEachWay("http: refusals of data requests", () => {
     }
   }
 
-  it("takes transactions at their bounds", async () => {
+  it("accepts transactions at their limits", async () => {
     const body = JSON.stringify(nested(16));
     expect((await ask(node.port, "POST", "/txn", { body })).status).to.equal(200);
     const then = Array.from({ length: 128 }, (_, at) => put(`k${at}`));
@@ -190,7 +190,7 @@ describeEachWay("http: refusals of data requests", () => {
     expect(JSON.parse(reply.body.toString())).to.include({ succeeded: true, revision: 2 });
   });
 
-  it("refuses a value in a transaction that is too large with 413, and changes nothing", async () => {
+  it("rejects a value in a transaction that is too large with 413, and changes nothing", async () => {
     await node.stop();
     node = await FakeNode.start({ valueBytesMax: 8 });
     const then = [put("a"), { put: { key: "b", value: "123456789" } }];
@@ -199,13 +199,13 @@ describeEachWay("http: refusals of data requests", () => {
     expect(node.asked).to.deep.equal([]);
   });
 
-  it("says where in a transaction it is wrong", async () => {
+  it("reports the position of an error in a transaction", async () => {
     const then = [{ txn: { else: [put("a"), { put: { key: "b", value: "", life: 1 } }] } }];
     const problem = problemOf(await ask(node.port, "POST", "/txn", txn({ then })));
     expect(problem.detail).to.equal('then[0].txn.else[1].put has the field "life", which is unknown there');
   });
 
-  it("answers 404 for leases that do not exist, or that nothing can be called", async () => {
+  it("responds with 404 for unknown leases and invalid lease ids", async () => {
     const cases: readonly (readonly [method: string, target: string, ask?: Ask])[] = [
       ["PUT", "/key/a?lease=7"],
       ["PUT", "/key/a?lease=x"],
@@ -225,7 +225,7 @@ describeEachWay("http: refusals of data requests", () => {
     expect(node.view.revision()).to.equal(0);
   });
 
-  it("answers 405 with what each path takes", async () => {
+  it("responds with 405 and the methods of each path", async () => {
     const cases = [
       ["POST", "/keys", "GET, HEAD, DELETE"],
       ["GET", "/txn", "POST"],

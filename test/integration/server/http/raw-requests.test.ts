@@ -54,8 +54,8 @@ describeEachWay("http: bytes on the wire", ({ tls }) => {
   ];
 
   for (const [what, bytes] of malformed) {
-    if (what === "a TLS hello" && tls.mode === "both") continue; // It is one there.
-    it(`answers ${what} with a 400 problem and closes`, async () => {
+    if (what === "a TLS hello" && tls.mode === "both") continue; // On such a port it starts a valid TLS handshake.
+    it(`rejects ${what} with a 400 problem and closes`, async () => {
       const reply = await exchangeRaw(port, bytes);
       expect(reply).to.match(/^HTTP\/1\.1 400 Bad Request\r\n/);
       expect(reply).to.include('"code":"BAD_REQUEST"');
@@ -78,13 +78,13 @@ describeEachWay("http: bytes on the wire", ({ tls }) => {
     expect(reply).to.match(/^HTTP\/1\.1 400 [^]*percent-encoded/);
   });
 
-  it("answers too large a header with 431", async () => {
+  it("rejects too large a header with 431", async () => {
     const reply = await exchangeRaw(port, `GET /livez HTTP/1.1\r\nHost: localhost\r\nX: ${"x".repeat(40_000)}\r\n\r\n`);
     expect(reply).to.match(/^HTTP\/1\.1 431 /);
     expect(reply).to.include('"code":"HEADERS_TOO_LARGE"');
   });
 
-  it("sees every field of a request that has more than node:http counts by itself", async () => {
+  it("sees every header field, even beyond the default count of node:http", async () => {
     const operation = {
       kind: "put",
       key: Buffer.from("a"),
@@ -103,7 +103,7 @@ describeEachWay("http: bytes on the wire", ({ tls }) => {
     expect(otherSite).to.match(/^HTTP\/1\.1 403 /);
   });
 
-  it("answers a method that nobody knows with 405 and what is allowed", async () => {
+  it("rejects an unknown method with 405 and Allow", async () => {
     const reply = await exchangeRaw(port, "BREW /key/a HTTP/1.1\r\nHost: localhost\r\n\r\n");
     expect(reply).to.match(/^HTTP\/1\.1 405 Method Not Allowed\r\n/);
     expect(reply).to.include("\r\nAllow: GET, HEAD, PUT, DELETE, POST, PATCH\r\n");
@@ -112,7 +112,7 @@ describeEachWay("http: bytes on the wire", ({ tls }) => {
     expect(second).to.match(/^HTTP\/1\.1 404 [^]*HTTP\/1\.1 405 /);
   });
 
-  it("does not answer a request whose body is complete in place of what follows it", async () => {
+  it("does not attribute an error in later bytes to a request whose body is complete", async () => {
     backend.onSubmit = () =>
       backend.answer(1, { kind: "applied", revision: 1, result: { kind: "put", modRevision: 1 } });
     const put = "PUT /key/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2\r\n\r\nab";
@@ -120,7 +120,7 @@ describeEachWay("http: bytes on the wire", ({ tls }) => {
     expect(reply).to.match(/^HTTP\/1\.1 204 [^]*HTTP\/1\.1 405 /);
   });
 
-  it("answers slow headers and slow bodies with 408", async () => {
+  it("responds to slow headers and slow bodies with 408", async () => {
     const partial = [
       "GET /livez HTTP/1.1\r\nHost: local",
       "PUT /key/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n\r\nab",
@@ -133,13 +133,13 @@ describeEachWay("http: bytes on the wire", ({ tls }) => {
     expect(backend.submitted).to.deep.equal([]);
   });
 
-  it("answers silence with 408", async () => {
+  it("responds to a silent connection with 408", async () => {
     await server.stop(0);
     await serve({ handshakeTimeoutMs: 100 });
     expect(await exchangeRaw(port, "")).to.match(/^HTTP\/1\.1 408 [^]*"code":"REQUEST_TIMEOUT"/);
   });
 
-  it("answers 413 before the body has come, and reads on behind it", async () => {
+  it("responds with 413 before the body arrives, and reads the next request after it", async () => {
     const connection = new RawConnection(port);
     connection.socket.write("PUT /key/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1001\r\n\r\n");
     await connection.until('"code":"VALUE_TOO_LARGE"');
@@ -147,12 +147,12 @@ describeEachWay("http: bytes on the wire", ({ tls }) => {
     expect(await connection.closed()).to.match(/HTTP\/1\.1 413 [^]*HTTP\/1\.1 404 /);
   });
 
-  it("refuses an announced body instead of asking for it", async () => {
+  it("rejects an announced body instead of requesting it", async () => {
     const reply = await ask(port, "PUT", "/key/a", { headers: { expect: "100-continue", "content-length": "1001" } });
     expect(problemOf(reply).code).to.equal("VALUE_TOO_LARGE");
   });
 
-  it("keeps a body in its account until the request is answered or its client is gone", async () => {
+  it("counts a body against its budget until the response is sent or the client disconnects", async () => {
     await server.stop(0);
     await serve({ bodiesBytesMax: 1500 });
     const put = `PUT /key/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1000\r\n\r\n${"x".repeat(1000)}`;
@@ -190,7 +190,7 @@ describeEachWay("http: bytes on the wire", ({ tls }) => {
 
   const lastPut = "PUT /key/a HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Length: 1000\r\n\r\n";
 
-  it("reads the rest of a body that it has refused before it closes, lest a reset take the answer", async () => {
+  it("drains a rejected body before closing, so that a reset does not lose the response", async () => {
     await server.stop(0);
     await serve({ bodiesBytesMax: 10 });
     const connection = new RawConnection(port);
@@ -206,19 +206,19 @@ describeEachWay("http: bytes on the wire", ({ tls }) => {
     expect(connection.received).to.match(/^HTTP\/1\.1 503 [^]*Retry-After: 1\r\n[^]*Connection: close/);
   });
 
-  it("does not wait for that rest for ever", async () => {
+  it("limits the time for draining that body", async () => {
     await server.stop(0);
     await serve({ bodiesBytesMax: 10, requestTimeoutMs: 30_000 });
     const reply = await exchangeRaw(port, lastPut + "x".repeat(500));
     expect(reply).to.match(/^HTTP\/1\.1 503 [^]*"code":"OVERLOADED"/);
   });
 
-  it("answers pipelined requests in order", async () => {
+  it("responds to pipelined requests in order", async () => {
     const reply = await exchangeRaw(port, get.repeat(3) + lastGet);
     expect(reply.split("HTTP/1.1 404").length - 1).to.equal(4);
   });
 
-  it("reads for all stale reads that came in a turn of the event loop at its end", async () => {
+  it("serves all stale reads of an event-loop iteration together at its end", async () => {
     const heardBefore: number[] = [];
     const { state } = backend;
     state.read = (key) => {
@@ -232,12 +232,12 @@ describeEachWay("http: bytes on the wire", ({ tls }) => {
     connection.socket.destroy();
   });
 
-  it("answers the other stale reads of a turn when one is refused", async () => {
+  it("serves the other stale reads of an iteration when one is rejected", async () => {
     const reply = await exchangeRaw(port, get.replace("stale", "stale&max-age=1s") + lastGet);
     expect(reply).to.match(/^HTTP\/1\.1 503 [^]*"code":"TOO_STALE"[^]*HTTP\/1\.1 404 /);
   });
 
-  it("never answers a submitted write in place of its outcome, whatever follows it", async () => {
+  it("always responds to a submitted write with its outcome, whatever bytes follow", async () => {
     const connection = new RawConnection(port);
     const submitted = new Promise<void>((resolve) => {
       backend.onSubmit = resolve;
@@ -250,7 +250,7 @@ describeEachWay("http: bytes on the wire", ({ tls }) => {
     expect(await connection.closed()).to.match(/^HTTP\/1\.1 204 [^]*HTTP\/1\.1 400 /);
   });
 
-  it("answers a client that has closed its half of the connection", async () => {
+  it("responds to a client that has half-closed the connection", async () => {
     const connection = new RawConnection(port);
     const submitted = new Promise<void>((resolve) => {
       backend.onSubmit = resolve;
@@ -262,7 +262,7 @@ describeEachWay("http: bytes on the wire", ({ tls }) => {
     expect(await connection.closed()).to.match(/^HTTP\/1\.1 204 /);
   });
 
-  it("tells the node when a client goes away", async () => {
+  it("notifies the node when a client disconnects", async () => {
     const connection = new RawConnection(port);
     const submitted = new Promise<void>((resolve) => {
       backend.onSubmit = resolve;
@@ -272,7 +272,8 @@ describeEachWay("http: bytes on the wire", ({ tls }) => {
     const cancelled = new Promise<void>((resolve) => {
       backend.onCancel = resolve;
     });
-    // Once another is answered, the handshake is over: a reset in the midst of it looks like a closed half.
+    // Once another request gets a response, the handshake is done. A reset during the handshake looks like a
+    // half-close.
     await ask(port, "GET", "/livez");
     connection.reset();
     await cancelled;
@@ -290,7 +291,7 @@ describeEachWay("http: bytes on the wire", ({ tls }) => {
     expect((await connection.closed()).split("HTTP/1.1 404").length - 1).to.equal(1);
   });
 
-  it("finishes what is pending when it stops, and refuses the rest", async () => {
+  it("finishes what is pending when it stops, and rejects the rest", async () => {
     const busy = new RawConnection(port);
     const waiting = new RawConnection(port);
     const submitted = new Promise<void>((resolve) => {
@@ -307,7 +308,7 @@ describeEachWay("http: bytes on the wire", ({ tls }) => {
     await stopped;
   });
 
-  it("lets a client take its whole answer when it stops", async () => {
+  it("lets a client read its complete response during shutdown", async () => {
     await server.stop(0);
     await serve({ headersTimeoutMs: 20_000, requestTimeoutMs: 20_000 });
     const value = Buffer.alloc(20_000_000, "v");

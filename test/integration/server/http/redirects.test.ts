@@ -22,7 +22,7 @@ const asked: readonly (readonly [method: string, path: string, body?: string])[]
   ["POST", "/lease/7/keepalive"],
 ];
 
-describeEachWay("http: a follower that is asked for a redirect", ({ isSecure }) => {
+describeEachWay("http: a follower that gets a request with ?redirect", ({ isSecure }) => {
   let node: FakeNode;
 
   beforeEach(async () => {
@@ -36,7 +36,7 @@ describeEachWay("http: a follower that is asked for a redirect", ({ isSecure }) 
     expect(node.failures).to.deep.equal([]);
   });
 
-  it("names the leader for every request about data, its target unchanged, and forwards nothing", async () => {
+  it("redirects every data request to the leader with the same target, and forwards nothing", async () => {
     for (const [method, path, body] of asked) {
       const target = `${path}${path.includes("?") ? "&" : "?"}redirect`;
       const reply = await ask(node.port, method, target, body === undefined ? {} : { body });
@@ -47,7 +47,7 @@ describeEachWay("http: a follower that is asked for a redirect", ({ isSecure }) 
     expect(node.view.revision()).to.equal(0);
   });
 
-  it("answers all of them itself when it leads", async () => {
+  it("serves all of them itself when it leads", async () => {
     node.leaderId = "n1";
     node.tellLeadership();
     await ask(node.port, "GET", "/key/a");

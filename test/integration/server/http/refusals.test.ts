@@ -7,7 +7,7 @@ import { describeEachWay } from "../../../support/server/ways.ts";
 
 const soon = { "balsa-timeout": "60ms" };
 
-describeEachWay("http: refusals", () => {
+describeEachWay("http: errors", () => {
   let node: FakeNode;
 
   beforeEach(async () => {
@@ -72,7 +72,7 @@ describeEachWay("http: refusals", () => {
     expect((await ask(node.port, "POST", "/key", { body: '\ufeff{"a":"b"}' })).status).to.equal(200);
   });
 
-  it("takes 10 000 keys in one command and refuses more with 400, saying so", async () => {
+  it("accepts 10 000 keys in one command, and rejects more with 400 and a reason", async () => {
     const bodyOf = (keys: number): string =>
       JSON.stringify(Object.fromEntries(Array.from({ length: keys }, (_, at) => [`k${at}`, ""])));
     expect((await ask(node.port, "POST", "/key", { body: bodyOf(10_000) })).status).to.equal(200);
@@ -84,7 +84,7 @@ describeEachWay("http: refusals", () => {
   });
 
   for (const [what, method, path, extra] of malformed) {
-    it(`answers ${what} with 400`, async () => {
+    it(`rejects ${what} with 400`, async () => {
       const reply = await ask(node.port, method, path, extra);
       expect(problemOf(reply)).to.include({ code: "BAD_REQUEST", status: 400, outcome: "not-applied" });
       expect(reply.status).to.equal(400);
@@ -92,7 +92,7 @@ describeEachWay("http: refusals", () => {
     });
   }
 
-  it("takes a timeout of a minute, and of a millisecond", async () => {
+  it("accepts a timeout of a minute, and of a millisecond", async () => {
     for (const timeout of ["60s", "1m", "60000ms"]) {
       const reply = await ask(node.port, "PUT", "/key/a", { headers: { "balsa-timeout": timeout }, body: "v" });
       expect([timeout, reply.status]).to.deep.equal([timeout, 204]);
@@ -103,13 +103,13 @@ describeEachWay("http: refusals", () => {
     expect(problemOf(reply)).to.include({ code: "NO_LEADER", outcome: "not-applied" });
   });
 
-  it("answers unknown paths with 404 and normalises none", async () => {
+  it("responds to unknown paths with 404 and normalises none", async () => {
     for (const path of ["/", "/keys/", "//key/a", "/./status", "/status/", "/key2/a", "/../status"]) {
       expect([path, problemOf(await ask(node.port, "GET", path)).code]).to.deep.equal([path, "ROUTE_NOT_FOUND"]);
     }
   });
 
-  it("answers other methods with 405 and Allow", async () => {
+  it("responds to other methods with 405 and Allow", async () => {
     const cases = [
       ["PATCH", "/key/a", "GET, HEAD, PUT, DELETE"],
       ["GET", "/key", "POST"],
@@ -124,7 +124,7 @@ describeEachWay("http: refusals", () => {
     }
   });
 
-  it("refuses a value that is too large, announced or not", async () => {
+  it("rejects a value that is too large, announced or not", async () => {
     const value = Buffer.alloc(1024 * 1024 + 1);
     const announced = await ask(node.port, "PUT", "/key/a", { body: value });
     expect(problemOf(announced)).to.include({ code: "VALUE_TOO_LARGE", status: 413 });
@@ -136,7 +136,7 @@ describeEachWay("http: refusals", () => {
     expect((await ask(node.port, "PUT", "/key/a", { body: value.subarray(1) })).status).to.equal(204);
   });
 
-  it("answers to loopback names and allowed hosts only", async () => {
+  it("serves only loopback names and allowed hosts", async () => {
     for (const host of ["localhost:1", "127.3.2.1", "[::1]:99", "balsa.test:80", "LOCALHOST"]) {
       expect((await ask(node.port, "GET", "/livez", { headers: { host } })).status).to.equal(200);
     }
@@ -169,7 +169,7 @@ describeEachWay("http: refusals", () => {
     expect(preflight.headers["access-control-allow-methods"]).to.include("PUT");
   });
 
-  it("says NO_LEADER, not-applied, when nobody took the request", async () => {
+  it("reports NO_LEADER, not-applied, when no leader accepted the request", async () => {
     node.leaderId = null;
     node.tellLeadership();
     for (const [method, path] of [
@@ -182,7 +182,7 @@ describeEachWay("http: refusals", () => {
     }
   });
 
-  it("says TIMEOUT, unknown, of a write that was proposed", async () => {
+  it("reports TIMEOUT, unknown, for a write that was proposed", async () => {
     node.onMessage = (message) => {
       if (message.kind !== "propose") return false;
       node.toIngress({ kind: "proposalAccepted", proposalId: message.proposalId, term: 1 });
@@ -192,7 +192,7 @@ describeEachWay("http: refusals", () => {
     expect(problemOf(reply)).to.include({ code: "TIMEOUT", status: 504, outcome: "unknown" });
   });
 
-  it("says LEADERSHIP_LOST, unknown, when a snapshot overtook the write", async () => {
+  it("reports LEADERSHIP_LOST, unknown, when a snapshot overtook the write", async () => {
     node.onMessage = (message) => {
       if (message.kind !== "propose") return false;
       node.toIngressFromStore({ kind: "generationReady", generation: 2, path: "/memory", overtakenTerm: 1 });
@@ -202,7 +202,7 @@ describeEachWay("http: refusals", () => {
     expect(problemOf(reply)).to.include({ code: "LEADERSHIP_LOST", status: 503, outcome: "unknown" });
   });
 
-  it("says OVERLOADED, not-applied, with Retry-After, when the leader takes no more", async () => {
+  it("reports OVERLOADED, not-applied, with Retry-After, when the leader is at its limit", async () => {
     node.onMessage = (message) => {
       if (message.kind !== "propose") return false;
       node.toIngress({ kind: "proposalRefused", proposalId: message.proposalId, reason: "overloaded" });
@@ -213,14 +213,14 @@ describeEachWay("http: refusals", () => {
     expect(reply.headers["retry-after"]).to.equal("1");
   });
 
-  it("never answers a record that does not verify, and ends the node", async () => {
+  it("never serves a corrupt record, and stops the node", async () => {
     node.view.broken = new StorageError("a record does not verify");
     const reply = await ask(node.port, "GET", "/key/a?level=stale");
     expect(problemOf(reply)).to.include({ code: "INTERNAL", status: 500, outcome: "unknown" });
     expect(node.failures).to.deep.equal([node.view.broken]);
   });
 
-  it("refuses to start on a port that is taken, in one line", async () => {
+  it("fails to start on a port in use, with a one-line error", async () => {
     const listen = `127.0.0.1:${node.port}`;
     const addresses = { httpListen: listen, raftListen: listen, httpAdvertise: listen, raftAdvertise: listen };
     const failure = await FakeNode.start({ addresses }).then(

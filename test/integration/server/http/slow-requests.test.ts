@@ -18,7 +18,7 @@ describeEachWay("http: slow requests", () => {
 
   afterEach(() => node.stop());
 
-  it("are told with their stages, once they are answered", async () => {
+  it("are logged with their stages once they complete", async () => {
     node = await FakeNode.start({ slowRequestMs: slowMs });
     const clock = useFakeClock();
     let held: Propose | undefined;
@@ -31,7 +31,7 @@ describeEachWay("http: slow requests", () => {
     clock.tick(slowMs);
     if (held === undefined) throw new Error("nothing was proposed");
     node.toIngress({ kind: "proposalAccepted", proposalId: held.proposalId, term: node.term });
-    // Raft's messages are taken in order: the acceptance has arrived when this read is answered.
+    // Raft's messages are processed in order, so the acceptance has arrived when this read completes.
     await ask(node.port, "GET", "/key/b");
     clock.tick(2 * slowMs);
     node.applyNow(held);
@@ -45,7 +45,7 @@ describeEachWay("http: slow requests", () => {
     expect(line?.fields).to.include({ ...stages, totalMs: 3 * slowMs });
   });
 
-  it("are told as waiting in the queue when no leader took them", async () => {
+  it("are logged as queued when no leader accepted them", async () => {
     node = await FakeNode.start({ slowRequestMs: slowMs }, (fresh) => {
       fresh.leaderId = null;
     });
@@ -56,7 +56,7 @@ describeEachWay("http: slow requests", () => {
     expect(node.logged[0]?.fields).not.to.include.keys("raftMs");
   });
 
-  it("are told when their client gave up", async () => {
+  it("are logged when their client gave up", async () => {
     node = await FakeNode.start({ slowRequestMs: slowMs }, (fresh) => {
       fresh.leaderId = null;
     });
@@ -71,10 +71,10 @@ describeEachWay("http: slow requests", () => {
     client.reset();
     await untilTrue("a line", () => node.logged.length > 0);
     const lines = node.logged.map(({ message }) => message);
-    expect(lines).to.deep.equal([`PUT /key/b was given up by its client after ${3 * slowMs} ms`]);
+    expect(lines).to.deep.equal([`PUT /key/b was abandoned by its client after ${3 * slowMs} ms`]);
   });
 
-  it("are not told when nobody asked for it", async () => {
+  it("are not logged when the option is off", async () => {
     node = await FakeNode.start({ slowRequestMs: 0 }, (fresh) => {
       fresh.leaderId = null;
     });
@@ -108,7 +108,7 @@ describeEachWay("http: very many slow requests", () => {
     }
   }
 
-  it("are told ten a second, then counted, also when no other follows", () => {
+  it("are logged ten a second, then counted, even if no other follows", () => {
     answer(25, 5_000);
     expect(lines).to.have.length(10);
     answer(1, 6_500);

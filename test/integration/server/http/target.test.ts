@@ -6,14 +6,14 @@ import { FakeNode } from "../../../support/server/fake-node.ts";
 import { describeEachWay } from "../../../support/server/ways.ts";
 
 describeEachWay("http: a request target in absolute form", ({ isSecure }) => {
-  it("is taken as its path and query, and its authority as the Host", () => {
+  it("is reduced to its path and query, with its authority as the Host", () => {
     const forms: readonly (readonly [target: string, url: string, host: string])[] = [
       ["http://127.0.0.1:8091/key/a", "/key/a", "127.0.0.1:8091"],
       ["HTTP://LocalHost/key/a%2Fb?level=stale", "/key/a%2Fb?level=stale", "LocalHost"],
       ["https://[::1]:8091/key/http://b", "/key/http://b", "[::1]:8091"],
       ["http://localhost", "/", "localhost"],
       ["http://localhost?x", "/?x", "localhost"],
-      // What has no such form stays as it is.
+      // Other forms stay unchanged.
       ["/key/http://b", "/key/http://b", "sent"],
       ["http://user:secret@localhost/key/a", "http://user:secret@localhost/key/a", "sent"],
       ["http:///key/a", "http:///key/a", "sent"],
@@ -59,7 +59,7 @@ describeEachWay("http: a request target in absolute form", ({ isSecure }) => {
       expect([reply.status, reply.headers.location]).to.deep.equal([307, location]);
     });
 
-    it("is judged by its authority, whatever Host says", async () => {
+    it("is validated by its authority, whatever the Host header says", async () => {
       const headers = { host: "localhost" };
       const foreign = await ask(node.port, "GET", "http://evil.example/key/a", { headers });
       expect(problemOf(foreign).code).to.equal("WRONG_HOST");
@@ -67,7 +67,7 @@ describeEachWay("http: a request target in absolute form", ({ isSecure }) => {
       expect(own.status).to.equal(200);
     });
 
-    it("is a path in the line about a slow request", async () => {
+    it("is logged as a path for a slow request", async () => {
       node.onMessage = () => true;
       await askAs("GET", "/key/slow", { headers: { "balsa-timeout": "60ms" } });
       expect(node.logged.map(({ fields }) => fields["target"])).to.deep.equal(["/key/slow"]);

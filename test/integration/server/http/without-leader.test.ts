@@ -28,7 +28,7 @@ describeEachWay("http: a node that knows no leader", () => {
     expect(node.failures).to.deep.equal([]);
   });
 
-  it("answers every stale read alone, with its age", async () => {
+  it("serves every stale read locally, with its age", async () => {
     const reads: readonly (readonly [method: string, target: string, shows: string, ask?: Ask])[] = [
       ["GET", "/key/a?level=stale", "2"],
       ["GET", "/key/a?level=stale&max-age=1m", "2"],
@@ -50,7 +50,7 @@ describeEachWay("http: a node that knows no leader", () => {
     expect(node.asked).to.deep.equal([]);
   });
 
-  it("refuses every other read once its time is up", async () => {
+  it("rejects every other read at its timeout", async () => {
     const headers = { "balsa-timeout": "30ms" };
     const reads: readonly (readonly [method: string, target: string, ask?: Ask])[] = [
       ["GET", "/key/a?revision=1"],

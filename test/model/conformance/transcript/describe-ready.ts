@@ -1,6 +1,6 @@
 /**
  * @module
- * What the transcripts write for a Ready, and for the work that it gives to a node's threads.
+ * Prints a Ready, and the work that it gives to a node's threads, as the transcripts do.
  */
 
 import type { Message } from "../../../../src/raft/message.ts";
@@ -9,7 +9,7 @@ import { numberOf } from "../ids.ts";
 import { describeEntries, describeEntry, describeHardState, describeMessage, describeSnapshot } from "./describe.ts";
 import type { OwnAnswer, Ready, TranscriptNode } from "./transcript-node.ts";
 
-/** `messages` as they are shown, the threads' among them. */
+/** `messages` are already formatted, and include those for the node's threads. */
 export function describeReady(ready: Ready, messages: readonly string[]): string[] {
   const lines: string[] = [];
   if (ready.softState !== null) lines.push(ready.softState);
@@ -25,7 +25,7 @@ export function describeAnswer(answer: Message | OwnAnswer): string {
   return answer.kind === "own" ? answer.text : describeMessage(answer);
 }
 
-/** What is to be written, without the answers that wait for it; null when there is nothing to do. */
+/** The data to write, without the responses that wait for it; null if there is nothing to do. */
 export function describeStorageAppend(node: TranscriptNode, ready: Ready): string | null {
   const { entries, hardState, snapshot, answers } = ready;
   if (entries.length === 0 && hardState === null && snapshot === null && answers.length === 0) return null;

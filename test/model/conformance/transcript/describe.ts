@@ -1,6 +1,6 @@
 /**
  * @module
- * What the transcripts write for entries, messages, snapshots and states.
+ * Prints entries, messages, snapshots and states as the transcripts do.
  */
 
 import type { Message, Proposal } from "../../../../src/raft/message.ts";
@@ -18,7 +18,7 @@ import type {
 import { textOf } from "../../../support/core-node.ts";
 import { numberOf, numbersOf, tokensOf } from "../ids.ts";
 
-/** Changes that were proposed in the older of the two forms; ours has one. */
+/** Changes that were proposed in the older of etcd's two formats. Balsa has only one. */
 export const olderForm: WeakSet<ConfigurationChange> = new WeakSet<ConfigurationChange>();
 
 const roleNames: Record<Role, string> = {
@@ -34,7 +34,7 @@ const progressNames: Record<Progress["kind"], string> = {
   snapshot: "StateSnapshot",
 };
 
-/** As shown with a Ready when one of its parts has changed. */
+/** Printed with a Ready when any of its fields has changed. */
 export interface HardStateView extends HardState {
   readonly commitIndex: number;
 }
@@ -76,7 +76,7 @@ export function describeProgress(progress: Progress, { learners }: Configuration
   return parts.join(" ");
 }
 
-/** Everything the transcripts know of a message. */
+/** The fields of a message that the transcripts print. */
 interface Shown {
   readonly name: string;
   readonly term: number;
@@ -90,7 +90,7 @@ export function describeMessage(message: Message): string {
   return `${numberOf(message.from)}->${numberOf(message.to)} ${name} Term:${term} Log:${log}${rest}`;
 }
 
-/** Does its sender have to have it on disk first, whatever it says: is it an answer to what was taken in? */
+/** Whether the message responds to a write, so that it is sent only once the write is durable. */
 export function isAnswerToWrite({ kind }: Message): boolean {
   return ["appendEntriesMatched", "appendEntriesRejected", "requestVoteResponse", "preVoteResponse"].includes(kind);
 }

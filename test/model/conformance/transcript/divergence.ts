@@ -1,9 +1,9 @@
 /**
  * @module
- * Where the core does on purpose what the transcripts do not: docs/architecture/raft.md says why.
+ * The places where the core deliberately differs from the transcripts. docs/architecture/raft.md gives the reasons.
  */
 
-/** Thrown when a transcript comes to such a place; what follows there is another story. */
+/** Thrown when a transcript reaches a divergence, after which its output cannot be compared. */
 export class Divergence extends Error {
   constructor(reason: string) {
     super(reason);
@@ -21,7 +21,7 @@ export const divergences = {
     ),
 };
 
-/** Noted, not thrown: the transcript can be followed to its end, and all else in it is compared. */
+/** Recorded, not thrown: the rest of the transcript can still be compared. */
 export const sentBeforeWrite = "a message leaves when its term is durable; in the transcript it leaves before";
 
 export const refusedChange =

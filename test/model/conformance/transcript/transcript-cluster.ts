@@ -1,7 +1,7 @@
 /**
  * @module
- * A cluster of the transcripts: a network that keeps what is sent until it is delivered, and threads that write and
- * execute when they are told to.
+ * The cluster of a transcript: a network that holds messages until they are delivered, and threads that write and apply
+ * on command.
  */
 
 import { itemAt } from "../../../../src/raft/assert.ts";
@@ -22,18 +22,18 @@ import {
 import { sentBeforeWrite } from "./divergence.ts";
 import type { OwnAnswer, Ready, TranscriptNode } from "./transcript-node.ts";
 
-/** On its way to a node. */
+/** A message in flight to a node. */
 interface Parcel {
   readonly to: number;
   readonly text: string;
-  /** A node's own threads lose nothing. */
+  /** Messages from a node's own threads are never dropped. */
   readonly isLocal: boolean;
   readonly deliver: (node: TranscriptNode) => void;
-  /** What the receiver has to say about it. */
+  /** The error that the receiver prints for it, if any. */
   readonly complaint: (node: TranscriptNode) => string | null;
 }
 
-/** What a thread does when it is told to, and tells afterwards. */
+/** A task that a thread runs on command, and the messages that it sends afterwards. */
 interface Work {
   readonly text: string;
   readonly parcels: readonly Parcel[];
@@ -52,7 +52,7 @@ export class TranscriptCluster {
   readonly nodes: TranscriptNode[] = [];
   readonly appendThread: Thread = { name: "append", queues: new Map<TranscriptNode, Work[]>() };
   readonly applyThread: Thread = { name: "apply", queues: new Map<TranscriptNode, Work[]>() };
-  /** Divergences that could be passed over. */
+  /** The divergences that did not stop the run. */
   readonly notes: Set<string> = new Set<string>();
   #network: Parcel[] = [];
 
@@ -61,7 +61,7 @@ export class TranscriptCluster {
     return itemAt(this.nodes, number - 1);
   }
 
-  /** Shows everything that a node has to do, and does it or gives it to its threads. */
+  /** Prints a node's pending work, and either does it or passes it to the node's threads. */
   processReady(node: TranscriptNode): string[] {
     const ready = node.takeReady();
     if (node.isAsync) return this.#processAsync(node, ready);
@@ -79,7 +79,7 @@ export class TranscriptCluster {
     this.#network.push(parcelOf(message));
   }
 
-  /** Delivers, or loses, all that is on its way to the node; `name` picks one kind of message. */
+  /** Delivers or drops all messages in flight to the node. `name` selects one kind of message. */
   deliver(number: number, { drop, name }: { readonly drop: boolean; readonly name?: string | undefined }): string[] {
     const isMeant = (parcel: Parcel): boolean =>
       parcel.to === number && !(drop && parcel.isLocal) && (name === undefined || parcel.text.split(" ")[1] === name);
@@ -97,7 +97,7 @@ export class TranscriptCluster {
     return lines;
   }
 
-  /** The oldest work of a thread. */
+  /** Runs the oldest task of a thread. */
   process(thread: Thread, node: TranscriptNode): string[] {
     const work = thread.queues.get(node)?.shift();
     if (work === undefined) return [`no ${thread.name} work to perform`];
@@ -168,7 +168,7 @@ export class TranscriptCluster {
     return describeReady(ready, lines);
   }
 
-  /** The node hears that its write is durable by the first of these that is for itself. */
+  /** The first of these messages that is addressed to the node itself tells it that its write is durable. */
   #afterAppend(node: TranscriptNode, ready: Ready): Parcel[] {
     const acknowledge = (): void => {
       for (const append of ready.appends.splice(0)) node.acknowledge(append);
@@ -182,7 +182,7 @@ export class TranscriptCluster {
       const text = `AppendThread->${numberOf(node.id)} MsgStorageAppendResp Term:${currentTerm} Log:${term}/${index}`;
       parcels.push(localParcel(node, text, acknowledge));
     }
-    // Nobody of the transcripts tells a node that a vote is written; ours hears of it as soon as it is.
+    // The transcripts never tell a node that its vote is written; Balsa's core is told at once.
     if (!parcels.some(({ isLocal }) => isLocal)) acknowledge();
     return parcels;
   }

@@ -1,6 +1,6 @@
 /**
  * @module
- * Transcripts of whole clusters: commands, and all that every node did after each. A transcript is one case.
+ * Transcripts of whole clusters: commands, each followed by everything that the nodes did. One transcript is one case.
  */
 
 import { type Directive, parseDatadriven } from "../datadriven.ts";
@@ -16,13 +16,13 @@ export const transcriptForm: Form = {
   run: (file) => [runTranscript(file)],
 };
 
-/** Empty for a file of another form. */
+/** Empty for a file in another format. */
 function directivesOf(text: string): readonly Directive[] {
   const directives = parseDatadriven(text) ?? [];
   return directives.some(({ command }) => command === "add-nodes") ? directives : [];
 }
 
-/** Fails at the first command that is not answered as expected. */
+/** Fails at the first command whose output differs from the expected one. */
 function runTranscript({ path, text }: CaseFile): CaseResult {
   const run = new TranscriptRun();
   for (const directive of directivesOf(text)) {
@@ -41,7 +41,7 @@ function runTranscript({ path, text }: CaseFile): CaseResult {
   return notes.length === 0 ? passed : { kind: "skipped", where: path, reason: notes.join("; ") };
 }
 
-/** What is left without log text, and without the word for "nothing to say". */
+/** Strips log lines, and the placeholder for empty output. */
 function structural(text: string): string {
   const lines = text.split("\n").filter((line) => !logLine.test(line) && line !== "ok" && line.trim() !== "");
   return lines.map((line) => line.trimEnd()).join("\n");

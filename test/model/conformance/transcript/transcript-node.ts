@@ -1,6 +1,6 @@
 /**
  * @module
- * One core as the transcripts see it: a turn per input, and the effects of all turns since the last Ready as one.
+ * One core as the transcripts see it: one step per input, and the effects of all steps since the last Ready merged.
  */
 
 import { onApplied } from "../../../../src/raft/apply.ts";
@@ -17,7 +17,7 @@ import { noSnapshot } from "../../../support/core-node.ts";
 import { describeHardState, describeRole, type HardStateView, isAnswerToWrite } from "./describe.ts";
 import { divergences } from "./divergence.ts";
 
-/** All that one Ready shows, and what its owner does with it. */
+/** The contents of one Ready. */
 export interface Ready {
   readonly softState: string | null;
   readonly hardState: HardStateView | null;
@@ -27,13 +27,13 @@ export interface Ready {
   readonly committed: readonly Entry[];
   /** In the order in which the core made them. */
   readonly messages: readonly Message[];
-  /** Answers that wait for the write; at a leader or candidate its own among them, as text. */
+  /** Responses that wait for the write. At a leader or candidate they include its own, as text. */
   readonly answers: readonly (Message | OwnAnswer)[];
   /** To be acknowledged in this order. */
   readonly appends: Append[];
 }
 
-/** What a node of the transcripts tells itself when its write is durable; ours needs no message for that. */
+/** The message that a transcript's node sends itself when its write is durable. Balsa needs no such message. */
 export interface OwnAnswer {
   readonly kind: "own";
   readonly text: string;
@@ -42,7 +42,7 @@ export interface OwnAnswer {
 export class TranscriptNode {
   readonly id: NodeId;
   readonly state: RaftState;
-  /** Writes and executions are somebody else's work. */
+  /** Whether separate threads write and apply. */
   readonly isAsync: boolean;
   #shownRole: string;
   #shownHardState: HardStateView;
@@ -71,14 +71,14 @@ export class TranscriptNode {
       appliedIndex: index,
       configuration,
     });
-    // The transcripts begin with a snapshot of term 1 on nodes of term 0, which no disk of ours can hold.
+    // The transcripts start with a snapshot of term 1 on nodes of term 0, which no Balsa disk can hold.
     if (index > 0) this.state.log.startTerm = 1;
     this.state.snapshot = { ...snapshot, lastIncludedTerm: index > 0 ? 1 : 0 };
     this.#shownRole = this.#role();
     this.#shownHardState = this.#hardState();
   }
 
-  /** One input is one turn. Gives why a proposal was refused, if one was. */
+  /** Runs one step with one input. Returns the reason if a proposal was rejected. */
   step(input: Input): string | null {
     step(this.state, input);
     return this.#turn();
@@ -94,7 +94,7 @@ export class TranscriptNode {
     );
   }
 
-  /** All effects since the last one. Unless writes are somebody else's work, all of it is durable when this returns. */
+  /** All effects since the last Ready. Unless writes are asynchronous, they are durable when this returns. */
   takeReady(): Ready {
     const hardState = this.#hardState();
     const shown = this.#shownHardState;
@@ -143,11 +143,11 @@ export class TranscriptNode {
     this.step({ kind: "persisted", writeId, term, lastIndex });
   }
 
-  /** The state machine has executed these; a snapshot of it is always at hand. */
+  /** Reports these entries as applied. A snapshot of the state is always available. */
   apply(entries: readonly Entry[]): void {
     const last = entries.at(-1);
     if (last === undefined) return;
-    // A change of members counts before the execution is reported: what follows from each goes out on its own.
+    // A membership change takes effect before the entries are reported as applied, and each has its own effects.
     onApplied(this.state, last.index);
     this.#turn();
     this.step({ kind: "applied", index: last.index });
@@ -160,12 +160,12 @@ export class TranscriptNode {
     this.step({ kind: "snapshotTaken", snapshot });
   }
 
-  /** Has the core let the message go? */
+  /** Whether the core has released the message for sending. */
   isReleased(message: Message): boolean {
     return this.#released.has(message);
   }
 
-  /** Term and vote are written at once where that overtakes nothing: only entries wait for the thread. */
+  /** Term and vote are written at once if that overtakes no other write. Only entries wait for the thread. */
   #acknowledgeTerm(appends: Append[]): void {
     const { pending } = this.state.writes;
     for (let first = appends[0]; first !== undefined && first.entries.length === 0; first = appends[0]) {
@@ -204,7 +204,8 @@ export class TranscriptNode {
 
   #takeNew(messages: readonly Message[]): void {
     for (const message of messages) {
-      // The notice carries the leader's history, for which etcd has no message. It changes nothing in a sound cluster.
+      // The notice carries the leader's history, for which etcd has no message. It changes nothing in a healthy
+      // cluster.
       if (message.kind === "witnessNotice") continue;
       if (this.#seen.has(message)) continue;
       this.#seen.add(message);

@@ -1,6 +1,6 @@
 /**
  * @module
- * The commands of the transcripts, and what each of them answers.
+ * The commands of the transcripts, and the output of each.
  */
 
 import { compactLog, sliceLog } from "../../../../src/raft/log/log.ts";
@@ -31,19 +31,19 @@ const nodeOptions = new Set([
   // It matters only once a leader is removed, which is a divergence of its own.
   "step-down-on-removal",
 ]);
-/** What the transcripts say when a proposal cannot be taken by anybody now. */
+/** What the transcripts print when no node can accept a proposal. */
 const dropped = "raft proposal dropped";
 
 export class TranscriptRun {
   readonly #cluster = new TranscriptCluster();
   #isQuiet = false;
 
-  /** Divergences that were passed over. */
+  /** The divergences that did not stop the run. */
   get notes(): ReadonlySet<string> {
     return this.#cluster.notes;
   }
 
-  /** Gives the lines that the command shows. */
+  /** Returns the command's output lines. */
   run(directive: Directive): readonly string[] {
     const command = this.#commands[directive.command];
     if (command === undefined) throw divergences.unknownCommand(directive.command);
@@ -105,7 +105,7 @@ export class TranscriptRun {
       applyingBytesMax: unbounded,
       unappliedBytesMax: unbounded,
       tailBytesMax: unbounded,
-      // Logs are compacted when a transcript says so, and not before.
+      // Logs are compacted only on command.
       trailingEntries: unbounded,
       commitNotice: "eager",
       readConfirmation: "round",
@@ -122,7 +122,7 @@ export class TranscriptRun {
     return [];
   }
 
-  /** Shows what is left of the log. */
+  /** Compacts the log, and prints what remains. */
   #compact(directive: Directive): string[] {
     const { log } = this.#node(directive).state;
     compactLog(log, Number(directive.args[1]?.key));
@@ -157,7 +157,7 @@ export class TranscriptRun {
     return this.#each(directive, `processing ${thread.name} thread`, (node) => this.#cluster.process(thread, node));
   }
 
-  /** Of one node the lines alone, of several each under its own heading. */
+  /** For one node, just its lines; for several, each under its own heading. */
   #each(directive: Directive, heading: string, run: (node: TranscriptNode) => readonly string[]): string[] {
     const nodes = this.#nodes(directive);
     return nodes.flatMap((node) => {
@@ -185,7 +185,7 @@ export class TranscriptRun {
     if (refusal === null) return [];
     if (refusal === "noLeader" || refusal === "transferring") return [dropped];
     if (refusal !== "configurationPending") throw divergences.refusal(refusal);
-    // What the transcript has in its place is proposed by hand, so that the rest can be compared.
+    // Propose the transcript's replacement entry explicitly, so that the rest can be compared.
     this.#cluster.notes.add(refusedChange);
     const commands = [new Uint8Array()];
     this.#node(directive).step({ kind: "propose", proposalId: 1, proposal: { kind: "commands", commands } });
@@ -247,7 +247,7 @@ export class TranscriptRun {
     return this.#cluster.node(Number(args[0]?.key));
   }
 
-  /** Those named, in that order; all when none is. */
+  /** The named nodes, in that order; all nodes if none is named. */
   #nodes({ args }: Directive): readonly TranscriptNode[] {
     const named = args.filter(({ key }) => /^\d+$/.test(key));
     return named.length === 0 ? this.#cluster.nodes : named.map(({ key }) => this.#cluster.node(Number(key)));

@@ -41,7 +41,7 @@ function applyToModel(model: Model, log: readonly MachineEntry[]): Outcome[] {
   });
 }
 
-/** Rows that are the same on every node, by the names of their keys: all but history, numbered rows and meta. */
+/** The rows that are identical on every node, by key name: all except history, numbered rows and meta. */
 function replicatedRows(rows: Rows): unknown {
   const local: readonly (number | undefined)[] = [rowPrefixes.history, rowPrefixes.batch, rowPrefixes.meta];
   return [...rows.rows.entries()]
@@ -51,7 +51,7 @@ function replicatedRows(rows: Rows): unknown {
 }
 
 describe("the state machine against a naive model", () => {
-  it("answers every command as the model does, and holds the same keys, leases and bounds", () => {
+  it("gives every command the model's result, and holds the same keys, leases and limits", () => {
     fc.assert(
       fc.property(entries, cuts, (log, sizes) => {
         const rows = new Rows();
@@ -81,7 +81,7 @@ describe("the state machine against a naive model", () => {
     );
   });
 
-  it("has changes in its history that make each state from the one before", () => {
+  it("has a history whose changes turn each state into the next", () => {
     fc.assert(
       fc.property(entries, cuts, (log, sizes) => {
         const rows = new Rows();
@@ -103,7 +103,7 @@ describe("the state machine against a naive model", () => {
   });
 });
 
-/** Each lease with its keys, and the row that says when it is due. */
+/** Checks each lease with its keys, and the row with its due time. */
 function expectLeases(rows: Rows, model: Model): void {
   const found = new Map<number, unknown>();
   const due: unknown[] = [];
@@ -128,7 +128,7 @@ function expectLeases(rows: Rows, model: Model): void {
 }
 
 describe("determinism", () => {
-  it("gives the same rows, results and hash however the log is cut into batches", () => {
+  it("gives the same rows, results and hash however the log is split into batches", () => {
     fc.assert(
       fc.property(entries, cuts, (log, sizes) => {
         const [one, other] = [new Rows(), new Rows(machineLimits, 2)];
@@ -142,7 +142,7 @@ describe("determinism", () => {
     );
   });
 
-  it("depends on no bound of a batch, and on nothing that was trimmed", () => {
+  it("does not depend on batch limits or on trimmed history", () => {
     fc.assert(
       fc.property(entries, cuts, (log, sizes) => {
         const [one, other] = [new Rows(), new Rows()];
@@ -176,7 +176,7 @@ describe("determinism", () => {
 });
 
 describe("commands and results", () => {
-  it("come back from the wire as they went", () => {
+  it("survive a round trip through the wire format", () => {
     fc.assert(
       fc.property(entries, (log) => {
         const rows = new Rows();

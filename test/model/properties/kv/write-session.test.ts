@@ -51,7 +51,7 @@ function rowsOf(rows: Rows, prefix: number): { key: Uint8Array; value: Uint8Arra
   return [...rows.rows.values()].filter(({ key }) => key[0] === prefix);
 }
 
-/** Bytes of all rows of write sessions, but for the one that counts them; and what that one says. */
+/** The bytes of all write session rows except the counter row, and the value of that counter. */
 function counted(rows: Rows): { stored: number; said: number } {
   const prefixes = [rowPrefixes.writeSession, rowPrefixes.writeOutcome, rowPrefixes.writeSessionQueue];
   const stored = prefixes
@@ -62,7 +62,7 @@ function counted(rows: Rows): { stored: number; said: number } {
 }
 
 describe("a write in a session", () => {
-  it("is executed once, and answered as the first time, whatever has happened since", () => {
+  it("is executed once, and a retry gets the first result, whatever has happened since", () => {
     const rows = new Rows();
     const first = numbered({ number: 1, awaited: 1 });
     expect(outcomes(rows, opening(1), first, put("a", "other"), first)).to.deep.equal([
@@ -73,7 +73,7 @@ describe("a write in a session", () => {
     ]);
   });
 
-  it("is executed in whatever order it comes, also after higher numbers", () => {
+  it("is executed in any order of arrival, even after higher numbers", () => {
     const rows = new Rows();
     const writes = [3, 1, 4, 2].map((number) => numbered({ number, awaited: 1 }));
     expect(kinds(rows, opening(1), ...writes)).to.deep.equal(["sessionOpened", "put", "put", "put", "put"]);
@@ -82,7 +82,7 @@ describe("a write in a session", () => {
     expect(rows.meta.revision).to.equal(4);
   });
 
-  it("is refused below the lowest awaited number, also when it was never executed", () => {
+  it("is rejected below the lowest awaited number, even if it was never executed", () => {
     const rows = new Rows();
     rows.apply([opening(1), numbered({ number: 1, awaited: 1 }), numbered({ number: 5, awaited: 4 })]);
     for (const number of [1, 2, 3])
@@ -91,7 +91,7 @@ describe("a write in a session", () => {
     expect(rows.meta.revision).to.equal(3);
   });
 
-  it("is refused in a session that was never opened, and in one that is forgotten", () => {
+  it("is rejected in a session that was never opened or has expired", () => {
     const rows = new Rows();
     expect(kinds(rows, numbered({ number: 1, awaited: 1 }))).to.deep.equal(["sessionForgotten"]);
     rows.apply([opening(1), numbered({ number: 1, awaited: 1 }), opening(2, tenMinutes)]);
@@ -99,20 +99,20 @@ describe("a write in a session", () => {
     expect(rows.meta.revision).to.equal(1);
   });
 
-  it("is refused when its number was sent with another request", () => {
+  it("is rejected if its number was used for another request", () => {
     const rows = new Rows();
     rows.apply([opening(1), numbered({ number: 1, awaited: 1 })]);
     expect(kinds(rows, numbered({ number: 1, awaited: 1 }, { hash: 2 }))).to.deep.equal(["idempotencyMismatch"]);
   });
 
-  it("keeps its session from being forgotten", () => {
+  it("keeps its session from expiring", () => {
     const rows = new Rows();
     rows.apply([opening(1), numbered({ number: 1, awaited: 1 }, { time: tenMinutes - 1 }), opening(2, tenMinutes)]);
     const next = numbered({ number: 2, awaited: 2 }, { time: 2 * tenMinutes - 2 });
     expect(kinds(rows, opening(3, 2 * tenMinutes - 2), next)).to.deep.equal(["sessionOpened", "put"]);
   });
 
-  it("is remembered without the results of its transaction when its session holds too much", () => {
+  it("is remembered without its transaction's results if its session holds too much", () => {
     const rows = new Rows({ ...machineLimits, windowBytesMax: 3000 });
     const transaction = { compares: [], success: [{ kind: "get", key: bytes("large") }], failure: [] } as const;
     const reads = [1, 2].map((number) => numbered({ number, awaited: 1 }, { operation: { kind: "txn", transaction } }));
@@ -133,7 +133,7 @@ describe("a write in a session", () => {
     expect(outcomes(rows, ...writes)).to.deep.equal(first);
   });
 
-  it("can have the highest number that there is, and its session goes on", () => {
+  it("can have the highest possible number, and its session still works", () => {
     const rows = new Rows();
     const highest = numbered({ number: sessionNumberMax, awaited: sessionNumberMax });
     expect(kinds(rows, opening(1), highest)).to.deep.equal(["sessionOpened", "put"]);
@@ -141,7 +141,7 @@ describe("a write in a session", () => {
     expect(kinds(rows, opening(2, tenMinutes))).to.deep.equal(["sessionOpened"]);
   });
 
-  it("is not answered from a damaged row", () => {
+  it("never gets its result from a damaged row", () => {
     const rows = new Rows();
     const write = numbered({ number: 1, awaited: 1 });
     rows.apply([opening(1), write]);
@@ -150,7 +150,7 @@ describe("a write in a session", () => {
   });
 });
 
-describe("what write sessions take", () => {
+describe("the storage that write sessions use", () => {
   it("does not grow with the number of writes", () => {
     const rows = new Rows();
     rows.apply([opening(1)]);
@@ -161,7 +161,7 @@ describe("what write sessions take", () => {
     expect(rows.meta.sessionBytes).to.equal(0);
   });
 
-  it("goes with a session that is forgotten, however large its window was", () => {
+  it("is freed when a session expires, however large its window was", () => {
     const rows = new Rows();
     rows.apply([opening(1), numbered({ number: sessionNumbersMax, awaited: 1 }), numbered({ number: 7, awaited: 1 })]);
     expect(counted(rows).stored).to.be.above(2 * (sessionNumbersMax - 2));
@@ -171,7 +171,7 @@ describe("what write sessions take", () => {
     expect(counted(rows).said).to.equal(counted(rows).stored);
   });
 
-  it("is bounded: new sessions are refused at half of it, writes at all of it, until others are silent", () => {
+  it("is limited: new sessions are rejected at half the limit and writes at the limit, until others expire", () => {
     const rows = new Rows({ ...machineLimits, writeSessionsBytesMax: 1000 });
     let opened = 0;
     while (kinds(rows, opening(opened + 1))[0] === "sessionOpened") opened++;
@@ -188,7 +188,7 @@ describe("what write sessions take", () => {
   });
 });
 
-/** Writes of a few sessions: sent again, late, in any order, and sessions that are silent for long. */
+/** Writes of a few sessions: repeated, late, in any order, and with long idle periods. */
 const histories = fc.array(
   fc.record({
     session: fc.integer({ min: 1, max: 7 }),
@@ -211,7 +211,7 @@ function replay(rows: Rows, model: Model, log: readonly MachineEntry[], batch: n
 }
 
 describe("write sessions against a naive model", () => {
-  it("give every write the model's answer, and keep what the model keeps", () => {
+  it("give every write the model's result, and store what the model stores", () => {
     const limits: MachineLimits = machineLimits;
     fc.assert(
       fc.property(histories, fc.integer({ min: 1, max: 9 }), (steps, batch) => {

@@ -36,7 +36,7 @@ function settled(): CoreCluster {
   return cluster;
 }
 
-/** Of the answers that reach `a` while that happens, those that it may leave until its next turn. */
+/** The responses that reach `a` during `happen` and that it may defer until its next step. */
 function routineOf(cluster: CoreCluster, happen: () => void): string[] {
   const found: string[] = [];
   const { state } = cluster.node("a");
@@ -48,7 +48,7 @@ function routineOf(cluster: CoreCluster, happen: () => void): string[] {
   return found;
 }
 
-/** What a message makes a node do at once, were it to come between two turns; null when it is none that may be left. */
+/** The immediate effects that a message would have between two steps; null if it may not be deferred. */
 function followsFrom(state: RaftState, message: Message): Partial<Effects> | null {
   const between = cloneOf(state);
   collect(between);
@@ -58,7 +58,7 @@ function followsFrom(state: RaftState, message: Message): Partial<Effects> | nul
   return Object.fromEntries(effects.filter(([, effect]) => (Array.isArray(effect) ? effect.length > 0 : effect)));
 }
 
-/** A cluster in which things happen at random; `onMessage` is told of each message before it arrives. */
+/** Runs a cluster with random events. `onMessage` is called before each message is delivered. */
 function disturb(seed: number, onMessage: (state: RaftState, message: Message) => void): void {
   const random = createRandom(seed);
   const draw = (below: number): number => drawBelow(random, below);
@@ -89,7 +89,7 @@ function disturb(seed: number, onMessage: (state: RaftState, message: Message) =
   }
 }
 
-/** The same of a write of its own log. */
+/** Like `effectsOf`, for the completion of a write to the node's own log. */
 function followsFromWrite(state: RaftState): Partial<Effects> | null {
   const between = cloneOf(state);
   collect(between);
@@ -100,8 +100,8 @@ function followsFromWrite(state: RaftState): Partial<Effects> | null {
   return Object.fromEntries(effects.filter(([, effect]) => (Array.isArray(effect) ? effect.length > 0 : effect)));
 }
 
-describe("an answer that a leader may leave until its next turn", () => {
-  it("is one to a heartbeat while nobody waits for anything", () => {
+describe("a response that a leader may defer until its next step", () => {
+  it("is a heartbeat response while nothing is waiting", () => {
     const cluster = settled();
     expect(routineOf(cluster, () => cluster.tick(2))).to.have.members([
       "heartbeatResponse of b",
@@ -109,7 +109,7 @@ describe("an answer that a leader may leave until its next turn", () => {
     ]);
   });
 
-  it("is none while a read waits to be confirmed, or the follower lacks entries", () => {
+  it("is not one that arrives while a read awaits confirmation or the follower lacks entries", () => {
     const cluster = settled();
     const read = (): void => {
       cluster.node("a").step({ kind: "readIndex", readId: 1 });
@@ -124,18 +124,18 @@ describe("an answer that a leader may leave until its next turn", () => {
     expect(routineOf(cluster, () => cluster.tick(1))).to.not.include("heartbeatResponse of c");
   });
 
-  it("is that to the news of a commit, not the one before it", () => {
+  it("is the response to a commit notice, not the response before it", () => {
     const cluster = settled();
     const put = (): void => {
       cluster.propose("a", "z");
       cluster.settle();
     };
-    // Each has answered twice.
+    // Each follower has responded twice.
     expect(routineOf(cluster, put)).to.deep.equal(["appendEntriesMatched of b", "appendEntriesMatched of c"]);
     expect(cluster.node("c").state.log.commitIndex).to.equal(cluster.node("a").state.log.commitIndex);
   });
 
-  it("has no effect at once, whatever the cluster goes through", () => {
+  it("has no immediate effect, whatever happens in the cluster", () => {
     let routine = 0;
     for (let seed = 1; seed <= 20; seed += 1) {
       disturb(seed, (state, message) => {
@@ -148,7 +148,7 @@ describe("an answer that a leader may leave until its next turn", () => {
     expect(routine).to.be.above(1_000);
   });
 
-  it("is that of its own disk before any follower's", () => {
+  it("is its own disk's acknowledgement, if that comes before any follower's", () => {
     const cluster = settled();
     const { state } = cluster.node("a");
     cluster.propose("a", "y");
@@ -158,7 +158,7 @@ describe("an answer that a leader may leave until its next turn", () => {
     expect(isRoutineWrite(state, state.log.lastIndex)).to.equal(false);
   });
 
-  it("is none of its own disk where that alone is a quorum, or its term is not durable yet", () => {
+  it("is not its own disk's acknowledgement if that alone is a quorum, or its term is not durable yet", () => {
     const alone = new CoreCluster(["a"]);
     alone.elect("a");
     alone.propose("a", "x");
@@ -167,7 +167,7 @@ describe("an answer that a leader may leave until its next turn", () => {
     expect(isRoutineWrite(state, state.log.lastIndex)).to.equal(false);
   });
 
-  it("of its own disk has no effect at once, whatever the cluster goes through", () => {
+  it("has no immediate effect if it comes from its own disk, whatever happens in the cluster", () => {
     let routine = 0;
     for (let seed = 1; seed <= 20; seed += 1) {
       disturb(seed, (state) => {

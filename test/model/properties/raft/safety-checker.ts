@@ -1,6 +1,6 @@
 /**
  * @module
- * The invariants of Figure 3, and those of durability and reads, held against every node after every step.
+ * Checks the invariants of Figure 3, and those of durability and reads, on every node after every step.
  */
 
 import type { Effects } from "../../../../src/raft/effect.ts";
@@ -29,16 +29,16 @@ function require(condition: boolean, invariant: string): void {
 export class SafetyChecker {
   readonly #cluster: CoreCluster;
   readonly #leaders = new Map<number, string>();
-  /** What entry the id belongs to, and the term of the one before it: the same on every node. */
+  /** By entry id: the entry and its predecessor's term, which must be the same on every node. */
   readonly #entries = new Map<string, { readonly entry: Entry; readonly previousTerm: number | null }>();
   readonly #applied = new Map<number, Entry>();
   #committed = 0;
-  /** As of the node's last turn. */
+  /** As of the node's last step. */
   readonly #configurationOf = new Map<string, Configuration>();
   readonly #commitOf = new Map<string, number>();
-  /** The highest commit index anywhere when a read was asked, by node and read. */
+  /** The highest commit index on any node when a read was requested, by node and read. */
   readonly #asked = new Map<string, number>();
-  /** How often each thing that a run is to provoke has come up. */
+  /** How often each event that a run should provoke has occurred. */
   readonly counts: Counts = {
     elections: 0,
     truncations: 0,
@@ -111,7 +111,7 @@ export class SafetyChecker {
     }
   }
 
-  /** Figure 2, persistent state: durable before any message of it leaves. */
+  /** Figure 2, persistent state: durable before any message that depends on it is sent. */
   #checkMessage({ disk }: CoreNode, message: Message): void {
     const { currentTerm, votedFor } = disk.hardState;
     const isPreVote = message.kind === "preVoteRequest" || message.kind === "preVoteResponse";
@@ -128,7 +128,7 @@ export class SafetyChecker {
     }
   }
 
-  /** Committed is durable on a quorum's disks, and never goes back. */
+  /** Committed entries are durable on a quorum's disks, and the commit index never decreases. */
   #checkCommit({ id, state }: CoreNode): void {
     const { commitIndex } = state.log;
     const before = this.#commitOf.get(id) ?? 0;
@@ -136,14 +136,14 @@ export class SafetyChecker {
     this.#commitOf.set(id, commitIndex);
     if (commitIndex <= this.#committed) return;
     this.#committed = commitIndex;
-    // Whoever counted it may have stepped down in the same turn, and others have heard of it.
+    // The leader that committed it may have stepped down in the same step, after notifying others.
     if (state.role !== "leader" || commitIndex === before) return;
     const term = termAt(state.log, commitIndex);
     const holders = this.#cluster.nodes.filter(({ disk }) => {
       if (commitIndex <= disk.startIndex) return true;
       return disk.entries[commitIndex - disk.startIndex - 1]?.term === term;
     });
-    // It may have been counted before a change that was applied in the same turn.
+    // It may have been committed before a change that was applied in the same step.
     const counted = [this.#configurationOf.get(id) ?? state.configuration, state.configuration];
     require(counted.some((configuration) =>
       isQuorum(

@@ -10,7 +10,7 @@ import { SafetyChecker } from "./safety-checker.ts";
 const seeds = 300;
 const stepsPerSeed = 1000;
 
-/** One run: every kind of step drawn at random, then everything heals and must come to rest as one. */
+/** One run: random steps of every kind, then all faults are healed and the nodes must converge. */
 class Run {
   readonly cluster: CoreCluster;
   readonly checker: SafetyChecker;
@@ -34,7 +34,7 @@ class Run {
       unappliedBytesMax: 60 + this.#draw(1000),
       tailBytesMax: this.#draw(2) === 0 ? 1 << 20 : 200,
       trailingEntries: this.#draw(5),
-      // A log that is kept for members that lag makes snapshots rare: most runs keep none.
+      // Retaining log for lagging members makes snapshots rare, so most runs retain none.
       ...(this.#draw(4) > 0 ? { laggardBytesMax: 0 } : {}),
       commitNotice: this.#draw(2) === 0 ? ("eager" as const) : ("withEntries" as const),
       readConfirmation: this.#draw(2) === 0 ? ("round" as const) : ("asker" as const),
@@ -44,7 +44,7 @@ class Run {
     if (membership) this.#found();
   }
 
-  /** The first node founds the cluster; others join by changes that are drawn. */
+  /** The first node bootstraps the cluster; the others join through random changes. */
   #found(): void {
     bootstrap(this.cluster.node("a").state, memberOf("a"));
     this.#settle();
@@ -81,7 +81,7 @@ class Run {
   heal(): void {
     this.cluster.heal();
     for (const node of this.cluster.nodes) if (!node.alive) this.#restart(node);
-    // While one state machine stands still, the others must come to rest, too.
+    // The others must converge even while one state machine stalls.
     const behind = this.#pick(this.cluster.nodes);
     behind.executes = false;
     this.#tick(60);
@@ -99,7 +99,7 @@ class Run {
     }
   }
 
-  /** As the cluster's own, with the checker looking on. */
+  /** Like the cluster's `settle`, but runs the checker. */
   #settle(): void {
     for (let round = 0; round < 300; round += 1) {
       let worked = false;
@@ -116,7 +116,7 @@ class Run {
     throw new Error("the cluster does not come to rest");
   }
 
-  /** Any step about anybody, simple or joint: most are refused. */
+  /** Proposes a random simple or joint change. Most are rejected. */
   #change(node: CoreNode): void {
     const steps: ConfigurationStep[] = [];
     const wanted = 1 + this.#draw(2);
@@ -143,7 +143,7 @@ class Run {
     this.checker.onRestart(node);
   }
 
-  /** Delivers, drops, or delivers and keeps, a message from anywhere in the queue. */
+  /** Delivers, drops or duplicates a random message from the queue. */
   #network(): void {
     const { network } = this.cluster;
     if (network.length === 0) return;
@@ -183,7 +183,7 @@ function totalOf(runs: readonly Run[], count: keyof SafetyChecker["counts"]): nu
   return runs.reduce((sum, { checker }) => sum + checker.counts[count], 0);
 }
 
-/** Runs every seed; what is left at the end must have come to rest with one leader and equal logs. */
+/** Runs every seed. Each must converge to one leader and equal logs. */
 function runAll({ membership }: { readonly membership: boolean }): Run[] {
   const runs: Run[] = [];
   for (let seed = 1; seed <= seeds; seed += 1) {
@@ -205,7 +205,7 @@ function runAll({ membership }: { readonly membership: boolean }): Run[] {
 }
 
 describe("safety under random faults (Figure 3)", () => {
-  it(`holds over ${seeds} seeds, and every run comes to rest with equal logs`, () => {
+  it(`holds over ${seeds} seeds, and every run converges to equal logs`, () => {
     const runs = runAll({ membership: false });
     // A run that provokes nothing proves nothing.
     for (const count of ["elections", "truncations", "applied", "reads", "installs"] as const) {
@@ -213,7 +213,7 @@ describe("safety under random faults (Figure 3)", () => {
     }
   });
 
-  it(`holds over ${seeds} seeds while members come and go`, () => {
+  it(`holds over ${seeds} seeds with membership changes`, () => {
     const runs = runAll({ membership: true });
     for (const count of ["elections", "truncations", "changes", "joint", "installs"] as const) {
       expect(totalOf(runs, count), count).to.be.greaterThan(seeds / 20);

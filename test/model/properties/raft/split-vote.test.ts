@@ -5,7 +5,7 @@ import { CoreCluster } from "../../../support/core-cluster.ts";
 import { type CoreNode, noneCommitted } from "../../../support/core-node.ts";
 
 const seeds = 200;
-/** No whole election timeout is longer. */
+/** The longest full election timeout. */
 const timeoutTicksMax = 19;
 
 /** Led by `a` in term 1, with some ticks of heartbeats behind it. The last tick had one. */
@@ -16,7 +16,10 @@ function ledByA(ids: readonly string[], seed: number): CoreCluster {
   return cluster;
 }
 
-/** Ticks until one of the nodes leads; they tick in this order, in groups, and what a group said arrives before the next does. */
+/**
+ * The number of ticks until a node leads. Groups tick in this order, and each group's messages arrive before the next
+ * group ticks.
+ */
 function ticksToLeader(cluster: CoreCluster, groups: readonly (readonly string[])[]): number {
   const ids = groups.flat();
   for (let ticks = 1; ticks < 200; ticks += 1) {
@@ -49,7 +52,7 @@ describe("the node with the longest log", () => {
 });
 
 describe("two followers whose timeouts end with the same tick", () => {
-  it("do not split the vote: one gives way, and the other is elected at once", () => {
+  it("do not split the vote: one yields, and the other is elected at once", () => {
     let together = 0;
     for (let seed = 0; seed < seeds; seed += 1) {
       const cluster = ledByA(["a", "b", "c"], seed);
@@ -65,12 +68,12 @@ describe("two followers whose timeouts end with the same tick", () => {
 });
 
 describe("two candidates that split the vote", () => {
-  it("ask again within some ticks, not with another whole timeout, and one is elected with the next term", () => {
+  it("campaign again within a few ticks, not after a full timeout, and one is elected in the next term", () => {
     for (let seed = 0; seed < seeds; seed += 1) {
       const cluster = ledByA(["a", "b", "c", "d", "e"], seed);
       cluster.isolate("a");
       const isCut = cluster.loses;
-      // Neither knows of the other before the term has begun, and each reaches one of the rest first.
+      // Neither knows of the other before the term starts, and each reaches one of the other nodes first.
       cluster.loses = (message) => {
         const { kind, from, to } = message;
         if (kind === "preVoteRequest") return isCut(message) || to === "b" || to === "c";
@@ -87,7 +90,7 @@ describe("two candidates that split the vote", () => {
   });
 });
 
-describe("a candidate that is refused", () => {
+describe("a candidate that is denied a vote", () => {
   const answer = { to: "b", committed: noneCommitted } as const;
 
   function elects(node: CoreNode): void {
@@ -117,7 +120,7 @@ describe("a candidate that is refused", () => {
     return b;
   }
 
-  it("waits for less, and for more with each term that brings no leader, until it is a whole timeout again", () => {
+  it("waits less than a full timeout, and longer with each term that elects no leader, up to a full timeout", () => {
     for (let seed = 0; seed < 20; seed += 1) {
       const b = candidate({ seed });
       for (const [least, most] of [
@@ -137,7 +140,7 @@ describe("a candidate that is refused", () => {
     }
   });
 
-  it("leaves votes that are on their way as long again as the refusal took, and never more than its timeout", () => {
+  it("gives votes in flight as long again as the denial took, and never more than its timeout", () => {
     for (const [elapsed, least, most] of [
       [0, 3, 5],
       [2, 7, 9],
@@ -153,7 +156,7 @@ describe("a candidate that is refused", () => {
     }
   });
 
-  it("draws once, whatever more refuse it, and asks again at that time when it has lost", () => {
+  it("draws its delay once, however many more deny it, and campaigns again then if it has lost", () => {
     for (let seed = 0; seed < 20; seed += 1) {
       const b = candidate({ seed });
       refuse(b, "e");
@@ -168,7 +171,7 @@ describe("a candidate that is refused", () => {
     }
   });
 
-  it("waits a whole timeout where it may just be behind: before it has the pre-votes of a majority, or without such", () => {
+  it("waits a full timeout if it may just be behind: before it has a majority of pre-votes, or without pre-votes", () => {
     const asking = new CoreCluster(["a", "b", "c", "d", "e"]).node("b");
     asking.step({ kind: "campaign" });
     for (const from of ["c", "d", "e"]) {
@@ -197,7 +200,7 @@ describe("a pre-candidate", () => {
     return b;
   }
 
-  it("gives way to who has the longer log, or one as long and the lower id, and to nobody else", () => {
+  it("yields only to a node with a longer log, or with an equal log and a lower id", () => {
     for (const [rival, lastLogIndex, role] of [
       ["a", 1, "follower"],
       ["c", 1, "preCandidate"],
@@ -208,7 +211,7 @@ describe("a pre-candidate", () => {
     }
   });
 
-  it("that gave way grants what it was asked for, and asks again at the time it would have otherwise", () => {
+  it("that has yielded grants the request, and campaigns again at its original time", () => {
     const b = asked("a", 1);
     expect(b.collect().messages).to.deep.include({
       kind: "preVoteResponse",

@@ -27,7 +27,7 @@ interface Held {
   readonly entries: readonly string[];
 }
 
-/** All that the log in these files says; rejects when it is refused. */
+/** Reads the whole log from these files. Rejects if the log does not open. */
 async function contentsOf(files: MemoryLogFiles): Promise<Held> {
   const log = new SegmentLog(files, sizes);
   const contents = await log.open();
@@ -44,7 +44,7 @@ function durable(files: MemoryLogFiles, file: MemorySlotFile): DurableLog {
 describe("a damaged segment of the log", () => {
   let files: MemoryLogFiles;
   let marks: MemorySlotFile;
-  /** What was there before the last write, and where that begins and ends in the last file. */
+  /** The contents before the last write, and that write's range in the last file. */
   let before: Held;
   let lastWrite: { readonly name: string; readonly from: number; readonly to: number };
 
@@ -74,7 +74,7 @@ describe("a damaged segment of the log", () => {
     expect(lastWrite.from, "the file holds a write before it").to.be.greaterThan(300);
   });
 
-  it("is refused whatever bit has flipped, or is as if the last write had never been", async () => {
+  it("is rejected for any flipped bit, or reads as if the last write had never happened", async () => {
     const whole = await contentsOf(files.copy());
     let refused = 0;
     for (const [name, bytes] of files.files) {
@@ -90,7 +90,7 @@ describe("a damaged segment of the log", () => {
           return null;
         });
         if (found === null) refused += 1;
-        // Beyond the writes of a file there is nothing to be wrong.
+        // Bytes after a file's last write are unused, so damage there is harmless.
         else expect(found, about).to.deep.equal(isLast && at < lastWrite.to ? before : whole);
         if (isLast && at < lastWrite.to) {
           const error = await rejection(() => durable(damaged, marks).open());
@@ -101,7 +101,7 @@ describe("a damaged segment of the log", () => {
     expect(refused).to.be.greaterThan(1000);
   });
 
-  it("ends before the last write wherever that was torn, and goes on in the next file", async () => {
+  it("ends before the last write wherever that was torn, and continues in the next file", async () => {
     const whole = await contentsOf(files.copy());
     const { name, from, to } = lastWrite;
     for (let cut = from; cut <= to; cut += 1) {
@@ -123,7 +123,7 @@ describe("a damaged segment of the log", () => {
     }
   });
 
-  it("is torn also when only the end of the last write has got there", async () => {
+  it("also counts as torn if only the end of the last write reached the disk", async () => {
     const { name, from, to } = lastWrite;
     for (let missing = 1; missing < to - from; missing += 1) {
       const torn = files.copy();
@@ -132,7 +132,7 @@ describe("a damaged segment of the log", () => {
     }
   });
 
-  it("is said in a line that names the file and what to do", async () => {
+  it("is reported in a line that names the file and gives advice", async () => {
     const messageOf = async (change: (copy: MemoryLogFiles) => unknown): Promise<string> => {
       const copy = files.copy();
       change(copy);
@@ -161,7 +161,7 @@ describe("a damaged segment of the log", () => {
     );
   });
 
-  it("is refused when a file is missing, but for the last ones: those the watermark knows of", async () => {
+  it("is rejected if a file is missing, except for the last ones, which the watermark covers", async () => {
     for (const [name, words] of [
       [first, `${first} is missing, which holds entries from 4 on`],
       [second, `${second} is missing, which holds entries from 4 on`],
@@ -176,7 +176,7 @@ describe("a damaged segment of the log", () => {
     expect((await rejection(() => durable(copy, marks).open())).message).to.contain("has lost acknowledged entries");
   });
 
-  it("is refused when a file of another log stands in the place of one", async () => {
+  it("is rejected if a file was replaced by one from another log", async () => {
     const other = new MemoryLogFiles();
     const log = new SegmentLog(other, sizes);
     await log.open();
@@ -186,7 +186,7 @@ describe("a damaged segment of the log", () => {
     expect(await rejection(() => contentsOf(copy))).to.be.instanceOf(StorageError);
   });
 
-  it("is noticed when an entry that is read has changed since the log was opened", async () => {
+  it("is detected when an entry that is read has changed since the log was opened", async () => {
     const log = new SegmentLog(files, sizes);
     await log.open();
     const file = files.file(first);

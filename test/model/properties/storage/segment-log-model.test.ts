@@ -13,7 +13,7 @@ import { MemoryLogFiles } from "../../../unit/storage/log/memory-log-files.ts";
 /** So that a log of a few entries has several segments. */
 const sizes = { firstBytes: 300, bytesMax: 50_000 };
 
-/** Numbers from 0 up to 1 choose among what is possible when their step is done. */
+/** A fraction in [0, 1) that selects among the choices that are valid when its step runs. */
 const share = fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true });
 
 const change = fc.oneof(
@@ -21,7 +21,7 @@ const change = fc.oneof(
     weight: 6,
     arbitrary: fc.record({
       kind: fc.constant("append" as const),
-      /** Which of the last entries it replaces: often none, seldom many. */
+      /** How many of the last entries it replaces: often none, seldom many. */
       replaced: fc.oneof(fc.constant(0), fc.nat({ max: 3 }), fc.nat({ max: 40 })),
       /** Bytes of payload of each entry. */
       sizes: fc.array(fc.oneof(fc.nat({ max: 20 }), fc.constantFrom(0, 20_000, 66_000)), { maxLength: 12 }),
@@ -88,13 +88,13 @@ class Model {
     return Object.assign(new Model(), this, { entries: [...this.entries] });
   }
 
-  /** The change as an operation that is possible now; it is done here, too. */
+  /** Turns the change into an operation that is valid now, and applies it to the model. */
   take(drawn: Change): LogOperation {
     if (drawn.kind === "append") return this.#append(drawn);
     const index = this.compactedTo + Math.floor(drawn.at * (this.last - this.compactedTo + 1));
     const snapshot = snapshotAt(index, this.termAt(index));
     if (drawn.kind === "reset") {
-      // To below the end, or above it.
+      // Resets to below or above the end of the log.
       const to = snapshotAt(index + (drawn.at > 0.7 ? 50 : 0), this.termAt(this.last));
       this.base = to.lastIncludedIndex;
       this.baseTerm = to.lastIncludedTerm;
@@ -129,7 +129,7 @@ class Model {
     return runs;
   }
 
-  /** What a read of [from, to) gives: up to `bytesMax`, and one entry at least. */
+  /** The result of reading [from, to): up to `bytesMax`, and at least one entry. */
   read(from: number, to: number, bytesMax: number): PackedEntry[] {
     const read: PackedEntry[] = [];
     let bytes = 0;
@@ -142,9 +142,9 @@ class Model {
   }
 }
 
-/** Files whose next write to a segment that is there stops somewhere: the process has gone. */
+/** Files that tear the next write to an existing segment, as if the process had died. */
 class TornFiles extends MemoryLogFiles {
-  /** Which part of the write gets there; null for all of it. */
+  /** The fraction of the write that reaches the file; null for all of it. */
   cut: number | null = null;
 
   override async write(name: string, position: number, bytes: Buffer): Promise<void> {
@@ -154,7 +154,7 @@ class TornFiles extends MemoryLogFiles {
   }
 }
 
-/** Carries out steps on a log and on the model, and holds one against the other. */
+/** Runs steps on a log and on the model, and compares them. */
 class Comparison {
   readonly #files: () => LogFiles;
   #model = new Model();
@@ -202,7 +202,7 @@ class Comparison {
     await this.#readAll();
   }
 
-  /** None of what a torn write would have changed is there afterwards. */
+  /** A torn write must have no effect. */
   async #crash({ changes, cut }: Step & { kind: "crash" }): Promise<void> {
     if (!(this.#open instanceof TornFiles)) return;
     const before = this.#model.copy();
@@ -212,7 +212,7 @@ class Comparison {
       () => false,
     );
     this.#open.cut = null;
-    // A write that changes nothing is none.
+    // A change without effect causes no write.
     if (!isWritten) this.#model = before;
     await this.#reopen();
   }
@@ -253,20 +253,20 @@ class Comparison {
     if (start < model.last) await this.#compare(start + 1, model.last + 1, 1e9);
   }
 
-  /** What is left is enough. */
+  /** Removes obsolete segments. The remaining ones must suffice. */
   async #sweep(): Promise<void> {
     while (await this.#log.sweep());
     await this.#reopen();
   }
 }
 
-/** Everything of an entry in few characters. */
+/** A short string that identifies an entry and its contents. */
 function nameOf([term, time, type, payload]: PackedEntry): string {
   return `${term} ${time} ${type} ${payload.byteLength} ${Buffer.from(payload).toString("latin1").trimEnd()}`;
 }
 
-describe("the log beside an array of entries", () => {
-  it("holds the same, whatever is written in one write or several, or torn", async () => {
+describe("the log against an array model", () => {
+  it("holds the same entries, whether changes come in one write or several, or are torn", async () => {
     const property = fc.asyncProperty(fc.array(step, { maxLength: 30 }), async (steps) => {
       const files = new TornFiles();
       await new Comparison(() => files).run(steps);
@@ -274,7 +274,7 @@ describe("the log beside an array of entries", () => {
     await fc.assert(property, { numRuns: 200 });
   });
 
-  it("holds the same over a disk", async () => {
+  it("holds the same entries on a real disk", async () => {
     const property = fc.asyncProperty(fc.array(step, { maxLength: 20 }), async (steps) => {
       const directory = await makeTemporaryDirectory();
       try {

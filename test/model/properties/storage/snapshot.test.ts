@@ -138,7 +138,7 @@ describe("a snapshot", () => {
     }
   });
 
-  it("does not verify when it is cut off anywhere, or when something follows it", async () => {
+  it("does not verify if it is truncated anywhere, or has trailing bytes", async () => {
     const { path } = await makeSnapshot();
     const file = await readFile(path);
     for (let length = 0; length < file.byteLength; length += 61) {
@@ -149,7 +149,7 @@ describe("a snapshot", () => {
     expect(inspectSnapshot(path).reason).to.contain("bytes follow its end");
   });
 
-  it("is given up between blocks when the store stops", async () => {
+  it("is aborted between blocks when the store stops", async () => {
     const directory = await SnapshotDirectory.open(await temporaryDirectory());
     const { storage, meta } = await makeState(3000);
     let asked = 0;
@@ -162,7 +162,7 @@ describe("a snapshot", () => {
   });
 });
 
-describe("a snapshot that comes in", () => {
+describe("an incoming snapshot", () => {
   cleansUp();
 
   async function receive(
@@ -181,7 +181,7 @@ describe("a snapshot that comes in", () => {
     }
   }
 
-  it("is stored chunk by chunk, verified, and has its name then", async () => {
+  it("is stored chunk by chunk, verified, and then given its final name", async () => {
     const made = await makeSnapshot();
     const directory = await SnapshotDirectory.open(await temporaryDirectory());
     expect(await receive(made, new IncomingSnapshot(directory, inlineJobs))).to.equal(true);
@@ -191,7 +191,7 @@ describe("a snapshot that comes in", () => {
     expect(await readdir(directory.path)).to.have.length(1);
   });
 
-  it("is refused and removed when the whole does not verify, and can be sent again", async () => {
+  it("is rejected and removed if the complete file does not verify, and can be sent again", async () => {
     const made = await makeSnapshot();
     const directory = await SnapshotDirectory.open(await temporaryDirectory());
     const incoming = new IncomingSnapshot(directory, inlineJobs);
@@ -207,7 +207,7 @@ describe("a snapshot that comes in", () => {
     expect(await receive(made, incoming)).to.equal(true);
   });
 
-  it("refuses a chunk out of order, of another sender or another snapshot", async () => {
+  it("rejects a chunk that is out of order, or from another sender or snapshot", async () => {
     const made = await makeSnapshot();
     const directory = await SnapshotDirectory.open(await temporaryDirectory());
     const incoming = new IncomingSnapshot(directory, inlineJobs);
@@ -232,7 +232,7 @@ describe("a snapshot that comes in", () => {
     });
   });
 
-  it("takes the place of another that is under way, and leaves nothing of it", async () => {
+  it("replaces another one in flight, and leaves nothing of it", async () => {
     const made = await makeSnapshot();
     const directory = await SnapshotDirectory.open(await temporaryDirectory());
     const incoming = new IncomingSnapshot(directory, inlineJobs);
@@ -245,7 +245,7 @@ describe("a snapshot that comes in", () => {
     expect(await incoming.store(late), "it is whole").to.deep.equal({ offset: 0, accepted: false });
   });
 
-  it("goes on where it broke off when the same one begins again, and not when another does", async () => {
+  it("resumes where it broke off if the same snapshot is sent again, but not for another one", async () => {
     const made = await makeSnapshot();
     const id = { index: made.meta.appliedIndex, term: made.meta.appliedTerm };
     const directory = await SnapshotDirectory.open(await temporaryDirectory());
@@ -271,7 +271,7 @@ describe("a snapshot that comes in", () => {
     expect(await readFile(directory.receivedPath(id))).to.deep.equal(await readFile(made.path));
   });
 
-  it("is refused when it is not the snapshot that it was announced as", async () => {
+  it("is rejected if it is not the announced snapshot", async () => {
     const made = await makeSnapshot();
     const directory = await SnapshotDirectory.open(await temporaryDirectory());
     for (const change of [

@@ -31,11 +31,11 @@ for (const [name, open] of [
   ["memory", openMemory],
   ["LevelDB", openLevel],
 ] as const)
-  describe(`a moment of the state in ${name}`, () => {
+  describe(`a read view of the state in ${name}`, () => {
     cleansUp();
     const numRuns = name === "memory" ? 150 : 40;
 
-    it("shows every key as of every revision that can be asked for", async () => {
+    it("returns every key at every readable revision", async () => {
       const fresh = await open();
       await fc.assert(
         fc.asyncProperty(entries, cuts, range, fc.boolean(), async (log, sizes, asked, values) => {
@@ -68,7 +68,7 @@ for (const [name, open] of [
       );
     });
 
-    it("gives every change after a position, once and in order", async () => {
+    it("returns every change after a position, once and in order", async () => {
       const fresh = await open();
       await fc.assert(
         fc.asyncProperty(entries, cuts, fc.option(fc.array(range, { maxLength: 2 })), async (log, sizes, ranges) => {
@@ -94,7 +94,7 @@ for (const [name, open] of [
       );
     });
 
-    it("answers transactions that only read, and shows leases with their keys", async () => {
+    it("runs read-only transactions, and returns leases with their keys", async () => {
       const fresh = await open();
       await fc.assert(
         fc.asyncProperty(entries, cuts, reading, async (log, sizes, transaction) => {
@@ -155,7 +155,7 @@ for (const [name, open] of [
       await moment.close();
     });
 
-    it("finds a key of ten thousand versions at each of its ends, a bounded piece at a time", async () => {
+    it("finds the oldest and newest of a key's ten thousand versions, in bounded reads", async () => {
       const { storage, moment: openMoment } = await (await open())();
       let meta = emptyMeta;
       for (let batch = 0; batch < 40; batch++) {
@@ -202,7 +202,7 @@ for (const [name, open] of [
       await moment.close();
     });
 
-    it("gives no change twice where a command goes on in the next chunk", async () => {
+    it("returns no change twice when a command continues in the next chunk", async () => {
       const { storage, moment: openMoment } = await (await open())();
       const pairs = Array.from({ length: 40 }, (_, at) => ({ key: bytes(`many${at}`), value: new Uint8Array(4000) }));
       const command = { origin: 7, sequence: 1, operation: { kind: "putAll", pairs } } as const;
@@ -226,7 +226,7 @@ for (const [name, open] of [
       await moment.close();
     });
 
-    it("says that its history has lost a change which is not where it must be", async () => {
+    it("reports a change that is missing from its history", async () => {
       for (const kept of [0, 1]) {
         const { storage, moment: openMoment } = await (await open())();
         let { meta } = await apply(storage, emptyMeta, [put("b", "1"), put("a", "1")]);
@@ -242,7 +242,7 @@ for (const [name, open] of [
       }
     });
 
-    it("never answers a chunk of history that does not verify", async () => {
+    it("never returns a history chunk that does not verify", async () => {
       const { storage, moment: openMoment } = await (await open())();
       await apply(storage, emptyMeta, [put("a", "1"), put("a", "2")]);
       const [row] = await storage.read({ ...rangeOf(rowPrefixes.history), rowsMax: 1, bytesMax: 1e9 });
@@ -260,10 +260,10 @@ for (const [name, open] of [
     });
   });
 
-describe("a moment whose database is closed under it", () => {
+describe("a read view whose database is closed during use", () => {
   cleansUp();
 
-  it("says so", async () => {
+  it("reports that it is closed", async () => {
     const path = await temporaryDirectory();
     const keeper = await openStateDatabase(path);
     cleanUp(() => keeper.close());

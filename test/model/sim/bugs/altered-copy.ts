@@ -1,7 +1,7 @@
 /**
  * @module
- * A copy of the project in a temporary directory, of whose compiled files single ones are changed and put back: what is
- * built for use is never touched.
+ * A temporary copy of the project, in which single compiled files are modified and restored. The real build is never
+ * touched.
  */
 
 import {
@@ -22,11 +22,11 @@ import { fileURLToPath } from "node:url";
 import { Child } from "../../../../scripts/stage/child.ts";
 
 const root = fileURLToPath(new URL("../../../../../", import.meta.url));
-/** Beside the files of the root itself. Some tests hold sources and pages against each other. */
+/** Copied along with the files in the root. Some tests compare the sources with the docs. */
 const folders = ["dist", "scripts", "src", "test", "workers"];
 
 export interface Ended {
-  /** Null when it was stopped for taking too long. */
+  /** Null if the script was killed for taking too long. */
   readonly code: number | null;
   readonly output: string;
 }
@@ -51,7 +51,7 @@ export class AlteredCopy {
     return readFileSync(join(this.directory, file), "utf8");
   }
 
-  /** Runs `work` while `file` has other contents. */
+  /** Runs `work` with the contents of `file` replaced. */
   async with<Result>(file: string, contents: string, work: () => Promise<Result>): Promise<Result> {
     const before = this.read(file);
     writeFileSync(join(this.directory, file), contents);
@@ -62,7 +62,7 @@ export class AlteredCopy {
     }
   }
 
-  /** Runs a script of the copy in a process of its own, which sees nobody else's temporary files. */
+  /** Runs a script of the copy in a child process that has its own temporary directory. */
   async run(script: string, options: readonly string[], wallMsMax: number): Promise<Ended> {
     const settings = {
       cwd: this.directory,
@@ -82,7 +82,7 @@ export class AlteredCopy {
   }
 }
 
-/** In a second working tree `.git` is a file. */
+/** In a secondary Git worktree, `.git` is a file. */
 function isCopied(entry: Dirent): boolean {
   return folders.includes(entry.name) || (entry.isFile() && entry.name !== ".git");
 }

@@ -1,7 +1,7 @@
 /**
  * @module
- * Mechanical changes of the compiled core and storage, one at a time: a test of theirs, or the simulator, has to notice
- * each. What nobody notices is either of no consequence or not looked at.
+ * Mutation testing of the compiled core and storage. Their tests or the simulator must kill each mutant. A survivor is
+ * either harmless or a gap in the tests.
  */
 
 import { readdirSync } from "node:fs";
@@ -11,27 +11,27 @@ import { AlteredCopy, type Ended } from "./altered-copy.ts";
 import { knownSurvivors } from "./survivors.ts";
 
 export interface MutantOptions {
-  /** How many of all are drawn by `sampleSeed`. */
+  /** The number of mutants to draw with `sampleSeed`. */
   readonly sample: number;
   readonly sampleSeed: number;
-  /** So many of the sample are left out: an earlier run has tried them. */
+  /** The number of sampled mutants to skip, because an earlier run has tried them. */
   readonly from: number;
-  /** None is begun after that; the last line says where to go on. */
+  /** No mutant starts after this time. The output says where to continue. */
   readonly wallMsMax: number;
-  /** Seeds of the simulator that each must get past to survive. */
+  /** The number of simulator seeds that a mutant must pass to survive. */
   readonly seeds: number;
   readonly out: (line: string) => void;
 }
 
 export interface Mutant {
   readonly file: string;
-  /** From 1. */
+  /** 1-based. */
   readonly line: number;
   readonly before: string;
   readonly after: string;
 }
 
-/** Folders below `dist/src`, and the tests that are to notice what changes in them, the quick ones first. */
+/** Folders below `dist/src`, each with the tests that should kill its mutants, fastest first. */
 const targets = [
   { folder: "raft", specs: ["unit/raft", "model/paper", "model/scenarios", "model/properties/raft"] },
   { folder: "storage/log", specs: ["unit/storage/log", "unit/actors/log", "model/properties/storage"] },
@@ -67,8 +67,8 @@ const oneWallMsMax = 90_000;
 type Verdict = "tests" | "simulator" | "too long" | "SURVIVES";
 
 /**
- * Gives the share of those tried that was noticed. What takes too long counts as noticed, and is said. Throws when
- * something fails without any change: then everything would count as noticed.
+ * Returns the fraction of the tried mutants that were killed. A timeout counts as a kill, and is reported as a timeout.
+ * Throws if the unmodified code fails, because every mutant would then count as killed.
  */
 export async function tryMutants(options: MutantOptions): Promise<number> {
   const { out, sample, sampleSeed, from, wallMsMax } = options;
@@ -90,7 +90,7 @@ export async function tryMutants(options: MutantOptions): Promise<number> {
       const number = `${from + verdicts.length}`.padStart(4);
       out(`${number} ${verdict.padEnd(10)} ${described(mutant)}${why === undefined ? "" : `  (${why})`}`);
     }
-    if (from + verdicts.length < chosen.length) out(`go on with --from ${from + verdicts.length}`);
+    if (from + verdicts.length < chosen.length) out(`continue with --from ${from + verdicts.length}`);
     return report(verdicts, unexplained, out);
   } finally {
     copy.remove();
@@ -101,8 +101,8 @@ function report(verdicts: readonly Verdict[], unexplained: number, out: MutantOp
   const survivors = verdicts.filter((verdict) => verdict === "SURVIVES").length;
   const share = verdicts.length === 0 ? 1 : (verdicts.length - survivors) / verdicts.length;
   out(
-    `${verdicts.length - survivors} of ${verdicts.length} mutants were noticed: ${(100 * share).toFixed(1)} %; ` +
-      `of ${survivors} survivors nothing is known of ${unexplained}`,
+    `${verdicts.length - survivors} of ${verdicts.length} mutants were killed: ${(100 * share).toFixed(1)} %; ` +
+      `${unexplained} of ${survivors} survivors are unexplained`,
   );
   return share;
 }
@@ -121,7 +121,7 @@ function mutantsOf(copy: AlteredCopy, folder: string): Mutant[] {
   });
 }
 
-/** What one line could be instead. */
+/** The mutations of one line. */
 export function changesOf(line: string): string[] {
   if (untouched.test(line)) return [];
   const changes: string[] = [];
@@ -171,7 +171,7 @@ function isNoticed({ code }: Ended): boolean {
   return code !== 0;
 }
 
-/** Why it is of no consequence, as far as that is known. */
+/** Why a survivor is harmless, if that is known. */
 function reasonFor({ file, before, after }: Mutant): string | undefined {
   const path = file.replace(/^dist\/src\//, "").replace(/\.js$/, "");
   return knownSurvivors.find(

@@ -1,14 +1,14 @@
 /**
  * @module
- * Bugs that others had, each one line of production changed. They are put into a copy of the compiled code, so that
- * what is built for use knows no switch for them; the simulator must find every one.
+ * Bugs that other systems had, each a change to one line of production code. They are planted in a copy of the compiled
+ * code, so the real build has no switch for them. The simulator must find every one.
  */
 
 export interface PlantedBug {
   readonly name: string;
   /** Below `dist/src`, without `.js`. */
   readonly file: string;
-  /** In the compiled file exactly once. */
+  /** Must occur exactly once in the compiled file. */
   readonly text: string;
   readonly replacement: string;
 }
@@ -28,7 +28,7 @@ const core: readonly PlantedBug[] = [
       'state.outbox.messages.push({ kind: "requestVoteResponse", from: id, to: request.from, term, voteGranted, committed });',
   },
   {
-    name: "what a replaced node says counts for the one in its place",
+    name: "a replaced node's messages count for its successor",
     file: "raft/members/incarnation",
     text: "return known === incarnation;",
     replacement: "return true;",
@@ -46,7 +46,7 @@ const core: readonly PlantedBug[] = [
     replacement: "hold(state, outbox.afterWrite, writes.termWriteId, ready);",
   },
   {
-    name: "a late persisted of the same index blesses another term",
+    name: "a late disk acknowledgement counts for another term's entry at the same index",
     file: "raft/log/writes",
     text: "write.coveredIndex = Math.min(write.coveredIndex, index - 1);",
     replacement: "write.coveredIndex = Math.min(write.coveredIndex, write.lastIndex);",
@@ -94,14 +94,14 @@ const core: readonly PlantedBug[] = [
     replacement: "const leaderCommit = log.commitIndex;",
   },
   {
-    name: "a heartbeat exposes a commit index beyond the match of who is sent a snapshot",
+    name: "a heartbeat exposes a commit index beyond the match of a follower that receives a snapshot",
     file: "raft/replication/heartbeat-request",
     text: "const leaderCommit = Math.min(progress.matchIndex, log.commitIndex);",
     replacement:
       'const leaderCommit = progress.kind === "snapshot" ? log.commitIndex : Math.min(progress.matchIndex, log.commitIndex);',
   },
   {
-    name: "matchIndex goes back on reordered answers",
+    name: "matchIndex decreases on reordered responses",
     file: "raft/replication/progress",
     text: "if (matchIndex <= progress.matchIndex)",
     replacement: "if (matchIndex === progress.matchIndex)",
@@ -119,7 +119,7 @@ const core: readonly PlantedBug[] = [
     replacement: "return log.commitIndex;",
   },
   {
-    name: "cluster time begins anew with each leader",
+    name: "cluster time restarts with each leader",
     file: "raft/replication/append-own",
     text: "return state.electedAt + state.ticksSinceElected * state.options.tickMs;",
     replacement: "return state.ticksSinceElected * state.options.tickMs;",
@@ -140,19 +140,19 @@ const core: readonly PlantedBug[] = [
 
 const laggards: readonly PlantedBug[] = [
   {
-    name: "a member that lags acknowledges whatever its state lacks",
+    name: "a lagging member acknowledges however far its state is behind",
     file: "raft/replication/acknowledge",
     text: "> options.unappliedBytesMax",
     replacement: "> Number.POSITIVE_INFINITY",
   },
   {
-    name: "a member that lags takes nothing that begins below its commit index",
+    name: "a lagging member accepts no append that starts below its commit index",
     file: "raft/replication/append-entries",
     text: "if (known <= 0 || entries.length <= known)",
     replacement: "if (known < Number.POSITIVE_INFINITY)",
   },
   {
-    name: "a member that lags gets one snapshot after the other",
+    name: "a lagging member gets one snapshot after another",
     file: "raft/replication/snapshot",
     text: "const reached = member.matchIndex >= log.startIndex ? member.matchIndex : member.nextIndex - 1;",
     replacement: "const reached = member.matchIndex;",
@@ -185,19 +185,19 @@ const members: readonly PlantedBug[] = [
     replacement: "switchConfiguration(state, state.configuration);",
   },
   {
-    name: "what others call committed is taken over unseen",
+    name: "another node's commit index is adopted unchecked",
     file: "raft/election/vote",
     text: "if (termAt(state.log, committed.index) === committed.term)",
     replacement: "if (committed.index <= state.log.lastIndex)",
   },
   {
-    name: "a transfer to a dead target strands",
+    name: "a transfer to a dead target never ends",
     file: "raft/tick",
     text: "state.transferee = null;",
     replacement: "state.heartbeatElapsedTicks += 0;",
   },
   {
-    name: "a leader's entries are taken while a snapshot is installed",
+    name: "a leader's entries are accepted while a snapshot is installed",
     file: "raft/replication/append-entries",
     text: "if (state.installing !== null)\n        return;",
     replacement: "",
@@ -212,20 +212,20 @@ const reads: readonly PlantedBug[] = [
     replacement: "if (reads.confirming.at(-1)?.round !== 0)",
   },
   {
-    name: "ReadIndex is answered from a confirmation that began before the ask",
+    name: "ReadIndex is granted by a confirmation that started before the request",
     file: "raft/reads/read-index",
     text: "state.reads.confirming.push({ from, wireId, readIndex, round: 0 });",
     replacement:
       "state.reads.confirming.push({ from, wireId, readIndex, round: state.reads.confirming.at(-1)?.round ?? 0 });",
   },
   {
-    name: "a read is answered before the state has reached its index",
+    name: "a read is served before the state has reached its index",
     file: "actors/ingress/read-index",
     text: "this.#granted.push({ readIndex: message.readIndex, reads: round.reads });",
     replacement: "this.#granted.push({ readIndex: 0, reads: round.reads });",
   },
   {
-    name: "value and revision come from two moments",
+    name: "value and revision come from two read views",
     file: "storage/state/level-state-view",
     text: "return keyRead(this.#floor, record);",
     replacement: 'return keyRead(this.#cells.get("revisionApplied"), record);',
@@ -240,19 +240,19 @@ const actors: readonly PlantedBug[] = [
     replacement: "if (batch.term !== 0 && batch.term <= appliedTerm)",
   },
   {
-    name: "an unknown outcome is called certain",
+    name: "an unknown outcome is reported as not applied",
     file: "actors/ingress/writes/outcome",
     text: "if (write.batch !== null || write.inDoubt)",
     replacement: "if ((write.batch !== null && write.batch.term !== 0) || write.inDoubt)",
   },
   {
-    name: "results that a snapshot overtook are asked for again",
+    name: "writes that a snapshot overtook are proposed again",
     file: "actors/store/installation",
     text: "overtakenTerm: snapshot.lastIncludedTerm,",
     replacement: "overtakenTerm: 0,",
   },
   {
-    name: "a generation is shown as applied before its readers are there",
+    name: "a generation is published as applied before its readers have opened it",
     file: "actors/store/installation",
     text: 'state.installation = { kind: "entering", snapshot, generation };',
     replacement:
@@ -280,13 +280,13 @@ const disk: readonly PlantedBug[] = [
     replacement: "void files.write(segmentName(last.number), last.end, bytes);",
   },
   {
-    name: "what a killed process has left is believed before it is synced",
+    name: "a killed process's writes are trusted before they are synced",
     file: "storage/log/segments/segment-log",
     text: "await this.#files.write(segmentName(last.number), lastWrite.position, bytes);",
     replacement: "",
   },
   {
-    name: "a sweep removes an entry that counts",
+    name: "a sweep removes a live entry",
     file: "storage/log/segments/segment-log",
     text: "afterIndex <= this.#durableStartIndex",
     replacement: "afterIndex <= this.#durableStartIndex + 2",
@@ -301,13 +301,13 @@ const disk: readonly PlantedBug[] = [
 
 const leaseReads: readonly PlantedBug[] = [
   {
-    name: "a leader's lease rests on heartbeats that nobody has answered",
+    name: "a leader's lease relies on unacknowledged heartbeats",
     file: "raft/reads/lease",
     text: "lease.rounds.findLast(({ round }) => round <= answered);",
     replacement: "lease.rounds.at(-1);",
   },
   {
-    name: "a leader's lease lasts longer than the word that it rests on",
+    name: "a leader's lease outlasts the vote hold that it relies on",
     file: "raft/reads/lease",
     text: "const leasePart = 0.9;",
     replacement: "const leasePart = 4;",
@@ -328,14 +328,14 @@ const model: readonly PlantedBug[] = [
     replacement: "return undefined;",
   },
   {
-    name: "snapshots lack what is remembered of idempotency keys",
+    name: "snapshots lack the idempotency records",
     file: "storage/snapshot/format",
     text: "return rowKey[0] !== rowPrefixes.batch && rowKey[0] !== rowPrefixes.meta;",
     replacement:
       "return ![rowPrefixes.batch, rowPrefixes.meta, rowPrefixes.session, rowPrefixes.sessionQueue].includes(rowKey[0]);",
   },
   {
-    name: "half of a refused transaction is applied",
+    name: "half of a rejected transaction is applied",
     file: "kv/machine/execute",
     text: "return refusal === null ? () => stageDraft(execution, draft) : unchanged(refusal);",
     replacement: `const changes = draft.changes.filter((change) => {
@@ -365,7 +365,7 @@ const model: readonly PlantedBug[] = [
     replacement: "clusterTime(core);",
   },
   {
-    name: "a watch that goes on in the middle of a command loses the rest of it",
+    name: "a watch that resumes in the middle of a command loses the rest of it",
     file: "storage/state/read/changes-reader",
     text: "return one.revision > other.revision || (one.revision === other.revision && one.ordinal > other.ordinal);",
     replacement: "return one.revision > other.revision;",

@@ -1,7 +1,7 @@
 /**
  * @module
- * Subtler forms of the bugs that others had: the same bug at another line, or under one condition more (after the
- * colon), so that no other test sees it.
+ * Subtler variants of the planted bugs: the same bug on another line, or under one more condition (named after the
+ * colon), so that no other test detects it.
  */
 
 import type { PlantedBug } from "./planted-bugs.ts";
@@ -34,31 +34,31 @@ const core: readonly PlantedBug[] = [
     replacement: "if (proposalId === lastIds.get(series))",
   },
   {
-    name: "an unknown outcome is called certain: a refusal settles the newest forward, whatever it names",
+    name: "an unknown outcome is reported as not applied: a rejection settles the newest forward, whichever it names",
     file: "raft/proposal",
     text: "const position = state.forwarded.findLastIndex(({ wireId }) => wireId === message.proposalId);",
     replacement: "const position = state.forwarded.length - 1;",
   },
   {
-    name: "a second snapshot comes while one is installed: both are begun",
+    name: "a second snapshot arrives while one is installed: both are started",
     file: "raft/replication/snapshot",
     text: "if (state.installing !== null)\n        return;\n    const { log } = state;",
     replacement: "const { log } = state;",
   },
   {
-    name: "cluster time begins anew: with the last snapshot, after a restart",
+    name: "cluster time restarts: from the last snapshot, after a restart",
     file: "raft/log/log",
     text: "lastTime: boot.lastTime,",
     replacement: "lastTime: boot.snapshot.lastIncludedTime,",
   },
   {
-    name: "cluster time begins anew: at an election, when no entry is in memory",
+    name: "cluster time restarts: at an election, when no entry is in memory",
     file: "raft/role",
     text: "state.electedAt = log.lastTime;",
     replacement: "state.electedAt = log.tail.at(-1)?.time ?? 0;",
   },
   {
-    name: "matchIndex goes back: of who is sent a snapshot",
+    name: "matchIndex decreases: for a follower that receives a snapshot",
     file: "raft/replication/progress",
     text: "progress.pendingSnapshot = lastIncludedIndex;",
     replacement: "progress.pendingSnapshot = lastIncludedIndex;\n    progress.matchIndex = 0;",
@@ -85,7 +85,7 @@ const members: readonly PlantedBug[] = [
     replacement: "state.pendingConfigurationIndex = log.commitIndex;",
   },
   {
-    name: "matchIndex goes back: of all members, when a joint configuration is entered",
+    name: "matchIndex decreases: for all members, when a joint configuration is entered",
     file: "raft/members/membership",
     text: "if (kept !== undefined && isSameServer(",
     replacement: "if (kept !== undefined && !isJoint(configuration) && isSameServer(",

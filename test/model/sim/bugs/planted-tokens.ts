@@ -1,13 +1,13 @@
 /**
  * @module
- * Bugs by which a token could do, or seem to have done, what it has no right to.
+ * Bugs that would let a token do, or appear to have done, what it has no permission for.
  */
 
 import type { PlantedBug } from "./planted-bugs.ts";
 
 export const plantedTokens: readonly PlantedBug[] = [
   {
-    name: "a token that was made anew under its name revives the one before",
+    name: "a token that is created again under the same name revives the old one",
     file: "kv/machine/authorize",
     text: "return setting?.index === index ?",
     replacement: "return setting !== undefined ?",

@@ -12,21 +12,21 @@ import { plantedTokens } from "./planted-tokens.ts";
 
 export interface PlantedOptions {
   readonly firstSeed: number;
-  /** A bug that so many seeds have not found is not found. */
+  /** A bug counts as not found after this many seeds. */
   readonly seedsMax: number;
   /** Only bugs whose names contain it. */
   readonly only: string;
-  /** Against so many, drawn by `firstSeed`, all tests but the simulator are run, too: slow. */
+  /** For this many bugs, drawn with `firstSeed`, all other tests run too. Slow. */
   readonly others: number;
   readonly out: (line: string) => void;
-  /** Told before each bug. */
+  /** Called before each bug. */
   readonly onProgress: (line: string) => void;
 }
 
 /** Milliseconds that the simulator may take to find one bug, and all of them. */
 const findWallMsMax = 120_000;
 const findAllWallMsMax = 20 * 60_000;
-/** So many bugs are looked for at once. */
+/** The number of concurrent searches. */
 const searchesMax = 2;
 /** Milliseconds that all other tests may take. */
 const othersWallMsMax = 10 * 60_000;
@@ -39,7 +39,7 @@ interface Found {
   readonly bug: PlantedBug;
   /** Null: not found. */
   readonly seeds: number | null;
-  /** What it broke. */
+  /** The violated invariant. */
   readonly invariant: string;
 }
 
@@ -48,7 +48,7 @@ interface Search extends Pick<PlantedOptions, "firstSeed" | "seedsMax"> {
   readonly isSound: Soundness;
 }
 
-/** Whether a seed goes well without any bug. */
+/** Whether a seed passes without a planted bug. */
 type Soundness = (copy: AlteredCopy, seed: number) => Promise<boolean>;
 
 interface Tried extends Found {
@@ -56,7 +56,7 @@ interface Tried extends Found {
   readonly passesOthers: boolean | null;
 }
 
-/** Gives whether all were found. */
+/** Returns whether all bugs were found. */
 export async function findPlanted(options: PlantedOptions): Promise<boolean> {
   const { out, only } = options;
   const chosen = allPlanted.filter(({ name }) => name.includes(only));
@@ -67,7 +67,7 @@ export async function findPlanted(options: PlantedOptions): Promise<boolean> {
   return tried.every(({ seeds }) => seeds !== null);
 }
 
-/** Several at once, each in a copy of its own: the simulator takes one core. */
+/** Searches concurrently, each in its own copy, since the simulator uses one core. */
 async function findAll(chosen: readonly PlantedBug[], options: PlantedOptions): Promise<Found[]> {
   const endsAt = performance.now() + findAllWallMsMax;
   const search: Search = { ...options, endsAt, isSound: soundness(options.out) };
@@ -88,7 +88,7 @@ async function findAll(chosen: readonly PlantedBug[], options: PlantedOptions): 
   return found;
 }
 
-/** One after the other: tests of real processes must not wait for each other. */
+/** Runs sequentially: tests with real processes must not compete with each other. */
 async function tryOthers(
   found: readonly Found[],
   sample: ReadonlySet<PlantedBug>,
@@ -112,7 +112,7 @@ async function tryOthers(
   return tried;
 }
 
-/** The bugs by the seeds that each took, and what all came to. */
+/** A table of the bugs, sorted by the seeds that each needed, and a summary. */
 function tableOf(tried: readonly Tried[]): string[] {
   const rank = ({ seeds }: Tried): number => seeds ?? Number.POSITIVE_INFINITY;
   const width = Math.max(...tried.map(({ bug }) => bug.name.length), 0);
@@ -137,7 +137,7 @@ export function medianOf(numbers: readonly number[]): number {
   return sorted[sorted.length >> 1] ?? 0;
 }
 
-/** Throws when the text is not there exactly once: the bug has to be planted anew. */
+/** Throws unless the text occurs exactly once; the bug's definition then needs an update. */
 export function altered(contents: string, { name, file, text, replacement }: PlantedBug): string {
   const parts = contents.split(text);
   if (parts.length !== 2) throw new RangeError(`"${name}": its line is in ${file} ${parts.length - 1} times`);
@@ -162,7 +162,7 @@ async function find(
   }
 }
 
-/** Tells once of each seed that does not go well by itself: it counts for no bug. */
+/** Reports once each seed that fails without a planted bug. Such a seed counts for no bug. */
 function soundness(out: PlantedOptions["out"]): Soundness {
   const known = new Map<number, Promise<boolean>>();
   const judge = async (copy: AlteredCopy, seed: number): Promise<boolean> => {

@@ -4,8 +4,8 @@ import { describe, it } from "mocha";
 import { changesOf } from "./mutants.ts";
 import { knownSurvivors } from "./survivors.ts";
 
-describe("the list of changes that nothing notices", () => {
-  it("names changes that there are, each once, with a reason", () => {
+describe("the list of known surviving mutants", () => {
+  it("names only mutants that exist, each once and with a reason", () => {
     const names = knownSurvivors.map(({ file, before, after }) => `${file}: ${before} => ${after}`);
     expect(new Set(names).size).to.equal(names.length);
     for (const { file, before, after, why } of knownSurvivors) {

@@ -1,12 +1,12 @@
 /**
  * @module
- * Mechanical changes that nothing notices because nothing comes of them, each with a word why.
+ * Mutants that survive because they are harmless, each with the reason.
  */
 
 export interface KnownSurvivor {
   /** Below `dist/src`, without `.js`. */
   readonly file: string;
-  /** The line as it is built, and what it is changed to; empty when it is left out. */
+  /** The compiled line, and its replacement, which is empty if the line is deleted. */
   readonly before: string;
   readonly after: string;
   readonly why: string;
@@ -23,43 +23,43 @@ export const knownSurvivors: readonly KnownSurvivor[] = [
     file: "raft/apply",
     before: "if (index <= log.appliedIndex)",
     after: "if (index < log.appliedIndex)",
-    why: "what is applied is found to be applied",
+    why: "the applied index is set to its current value",
   },
   {
     file: "raft/apply",
     before: "const ready = from + read.length <= end ? read : read.slice(0, end - from);",
     after: "const ready = from + read.length < end ? read : read.slice(0, end - from);",
-    why: "all of it is sliced off",
+    why: "the slice is the whole array",
   },
   {
     file: "raft/log/boot-scan",
     before: "scan.committed = Math.min(scan.committed, scan.found.length);",
     after: "",
-    why: "what a farewell proves is committed, and never overwritten",
+    why: "entries that a leave no-op proves committed are never overwritten",
   },
   {
     file: "raft/replication/commit",
     before: "return true;",
     after: "return false;",
-    why: "what is due by then is found to be due again",
+    why: "appends that are already due are marked as due again",
   },
   {
     file: "raft/replication/commit",
     before: "if (commitIndex <= log.commitIndex)",
     after: "if (commitIndex < log.commitIndex)",
-    why: "it is set to what it is",
+    why: "the commit index is set to its current value",
   },
   {
     file: "raft/replication/inflights",
     before: "if (inflights.head < inflights.messagesMax)",
     after: "if (inflights.head <= inflights.messagesMax)",
-    why: "one more number is kept before they are given back",
+    why: "one more number is kept before the array is compacted",
   },
   {
     file: "raft/log/log",
     before: "if (log.droppedBytes < droppedBytesMax)",
     after: "if (log.droppedBytes <= droppedBytesMax)",
-    why: "one entry more may be kept before they are given back",
+    why: "one entry more may be kept before the array is compacted",
   },
   {
     file: "raft/random",
@@ -77,7 +77,7 @@ export const knownSurvivors: readonly KnownSurvivor[] = [
     file: "raft/replication/snapshot",
     before: 'progress.due = "no";',
     after: "",
-    why: "what is paused is not sent, and is not due any more when the turn ends",
+    why: "nothing is sent to a paused follower, and the flag is cleared when the step ends",
   },
   {
     file: "raft/log/term-runs",
@@ -89,7 +89,7 @@ export const knownSurvivors: readonly KnownSurvivor[] = [
     file: "storage/directory/data-directory",
     before: "await rm(temporary, { force: true });",
     after: "await rm(temporary, { force: false });",
-    why: "what was written there is there",
+    why: "the temporary file always exists",
   },
   {
     file: "storage/log/segments/segment-change",
@@ -101,30 +101,30 @@ export const knownSurvivors: readonly KnownSurvivor[] = [
     file: "storage/snapshot/format",
     before: 'if (typeof value !== "object" || value === null)',
     after: 'if (typeof value !== "object" && value === null)',
-    why: "what is no object has none of the lists that are asked for next",
+    why: "a non-object fails the list checks that follow",
   },
   {
     file: "storage/snapshot/incoming-snapshot",
     before: "if (transfer === null || last || bytes.length === 0)",
     after: "if (transfer === null || last && bytes.length === 0)",
-    why: "no chunk is empty, and a last one that begins is longer than what is there of the same file",
+    why: "no chunk is empty, and a single-chunk file is longer than any partial copy of it",
   },
   {
     file: "storage/snapshot/snapshot-directory",
     before: "this.#leftByEarlier = [];",
     after: "",
-    why: "it is asked once a start, and what is received again leaves the list by itself",
+    why: "it is called once per start, and a snapshot that is received again leaves the list anyway",
   },
   {
     file: "storage/state/read/range-reader",
     before: "if (record.modRevision <= this.#query.revision)",
     after: "if (record.modRevision < this.#query.revision)",
-    why: "the search for its past is over where it begins",
+    why: "the history search ends at its first record",
   },
   {
     file: "storage/log/watermark/mark",
     before: "if (bytes.length < bodyOffset || !bytes.subarray(0, magic.length).equals(magic))",
     after: "if (bytes.length <= bodyOffset || !bytes.subarray(0, magic.length).equals(magic))",
-    why: "no slot is without a body",
+    why: "every slot has a body",
   },
 ];

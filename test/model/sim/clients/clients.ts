@@ -1,7 +1,7 @@
 /**
  * @module
- * The clients of a simulated cluster: each asks one thing after the other, of any node, with time-outs, and remembers
- * what it may expect.
+ * The clients of a simulated cluster. Each sends one request at a time to any node, with a timeout, and records what
+ * the response must satisfy.
  */
 
 import type { IngressRequest, Outcome } from "../../../../src/actors/ingress/request.ts";
@@ -60,12 +60,12 @@ export class Clients {
     for (const watch of this.#watches) watch.start();
   }
 
-  /** Nothing more is asked; watches go on. */
+  /** Stops sending requests. Watches continue. */
   close(): void {
     this.#requests.isClosed = true;
   }
 
-  /** Whether every watch was given all there is. */
+  /** Whether every watch has received every change. */
   get haveSeenAll(): boolean {
     return this.#watches.every((watch) => watch.hasSeenAll);
   }
@@ -112,7 +112,7 @@ export class Clients {
     new KeyedWrite(parts, name, operation, () => next(null, process)).send(process);
   }
 
-  /** Null, and a session is asked for, while there is none. */
+  /** While no session is open, requests one and returns null. */
   #numbered(random: Random, process: SimulatedProcess): NumberedName | null {
     const opening = this.#sessions.opening();
     if (opening === null) return this.#sessions.name();
@@ -123,7 +123,7 @@ export class Clients {
     return null;
   }
 
-  /** Of some node, as soon as one is there. */
+  /** Sends the request to some node, as soon as one is running. */
   #ask(
     random: Random,
     request: IngressRequest,
@@ -141,12 +141,12 @@ export class Clients {
     this.#askOf(random, process, request, { key, floor, secret }, (outcome) => onSettled(outcome, process));
   }
 
-  /** None either when nothing is to be asked any more. */
+  /** Undefined if no process is running, or if no more requests are sent. */
   #process(random: Random, last: SimulatedProcess | null): SimulatedProcess | undefined {
     return this.#requests.isClosed ? undefined : this.#draws.process(random, last);
   }
 
-  /** With a token, the node looks it up first, and the write follows once its body has come. */
+  /** With a token, the node authenticates first, and submits the write once its body has arrived. */
   #askOf(
     random: Random,
     process: SimulatedProcess,
@@ -186,11 +186,11 @@ export class Clients {
   }
 }
 
-/** Of requests with a token. */
+/** The fraction of requests with a token whose body arrives late. */
 const slowBodyShare = 0.3;
 const bodyUs = [1_000, 1_000_000] as const;
 
-/** What is to be read, and at which revision at least. */
+/** The key to read, and the lowest revision that the response may have. */
 interface Expected {
   readonly key: Uint8Array | null;
   readonly floor: number;

@@ -1,7 +1,7 @@
 /**
  * @module
- * Writes under an idempotency key or with a number in a session: sent again, to any node, while their outcome is not known, and sometimes although
- * it is. They are executed once, and every answer is the first one.
+ * Writes with an idempotency key or a number in a write session. They are retried at any node while their outcome is
+ * unknown, and sometimes after it is known. Each must execute once, and every response must equal the first.
  */
 
 import { isDeepStrictEqual } from "node:util";
@@ -17,10 +17,10 @@ import type { Random } from "../random.ts";
 import type { Requests } from "./requests.ts";
 
 const attemptsMax = 6;
-/** Judged anew with each attempt: a token may be revoked, or a lease be given other keys. */
+/** Each attempt is authorized again: the token may have been revoked, or a lease may have other keys. */
 const refusalsOfTokens: readonly string[] = ["tokenRevoked", "forbidden"];
 
-/** How a client asks one thing of one node, and what it hears: null when nobody will answer. */
+/** Sends one attempt to one node. The outcome is null if no response will come. */
 export type AskOnce = (
   process: SimulatedProcess,
   write: { readonly operation: Operation; readonly idempotency: Idempotency; readonly floor: number },
@@ -37,7 +37,7 @@ export interface KeyedParts {
 
 export interface WriteName {
   readonly idempotency: Idempotency;
-  /** Called when nobody sends the write again. */
+  /** Called when the write will not be sent again. */
   readonly settle: () => void;
 }
 
@@ -52,14 +52,14 @@ export class KeyedWrite {
   readonly #idempotency: Idempotency;
   readonly #settle: () => void;
   readonly #onFirst: () => void;
-  /** What others had been answered with before the first attempt. */
+  /** The highest revision acknowledged before the first attempt. */
   readonly #floor: number;
   #answer: Extract<Outcome, { kind: "applied" }> | null = null;
   #attempts = 0;
-  /** Whether one of them may have come into the log. */
+  /** Whether an attempt may have reached the log. */
   #inDoubt = false;
 
-  /** `onFirst` is told when the first attempt is over; others may follow. */
+  /** `onFirst` is called when the first attempt has ended; more may follow. */
   constructor(parts: KeyedParts, { idempotency, settle }: WriteName, operation: Operation, onFirst: () => void) {
     this.#parts = parts;
     this.#operation = operation;
@@ -77,7 +77,7 @@ export class KeyedWrite {
 
   #onSettled(outcome: Outcome | null, process: SimulatedProcess): void {
     const isForgotten = outcome?.kind === "refused" && outcome.code === "SESSION_EXPIRED";
-    this.#parts.cluster.world.check(!isForgotten, "Exactly once", () => `${process.id} calls an open session expired`);
+    this.#parts.cluster.world.check(!isForgotten, "Exactly once", () => `${process.id} reports an open session as expired`);
     const isOfToken = isRefusedToken(outcome);
     if (isOfToken && this.#answer !== null)
       this.#parts.cluster.world.coverage.sometimes("a write was sent again after its token was revoked");
@@ -85,7 +85,7 @@ export class KeyedWrite {
     else this.#inDoubt ||= !isCertain(outcome);
     if (this.#attempts === 1) this.#onFirst();
     const { random, cluster } = this.#parts;
-    // With tokens, more go on: until theirs is revoked.
+    // With tokens, retry more often, so that some retries follow a revocation.
     const isEnough = this.#answer !== null && random.chance(cluster.world.swarm.tokens ? 0.35 : 0.7);
     if (isEnough || this.#attempts >= attemptsMax) return this.#end(process);
     cluster.world.schedule.after(random.logUniform(500, 2_000_000), () => this.#sendAgain(process));
@@ -103,14 +103,14 @@ export class KeyedWrite {
     this.#answer = first;
     const isSame = first.revision === outcome.revision && isDeepStrictEqual(said(outcome), said(first));
     const { world } = this.#parts.cluster;
-    world.check(outcome.result.kind !== "sessionForgotten", "Exactly once", () => `${id} forgot what is awaited`);
+    world.check(outcome.result.kind !== "sessionForgotten", "Exactly once", () => `${id} dropped an outcome that is still awaited`);
     world.check(isSame, "Exactly once", () => {
       const [now, before] = [outcome, first].map((each) => JSON.stringify(said(each)));
-      return `${id} answers ${Buffer.from(this.#idempotency.key).toString()} with ${now}, and before it was ${before}`;
+      return `${id} responds to ${Buffer.from(this.#idempotency.key).toString()} with ${now}, and before it was ${before}`;
     });
   }
 
-  /** Some attempts of a session's write arrive after its answer was taken: they are refused, or answered as the first. */
+  /** Sends a session's write again after its response was received. It must be rejected or get the first response. */
   #arriveLate(process: SimulatedProcess): void {
     const { cluster, random, requests, askOnce } = this.#parts;
     const write = { operation: this.#operation, idempotency: this.#idempotency, floor: this.#floor };
@@ -123,7 +123,7 @@ export class KeyedWrite {
     });
   }
 
-  /** At times the key is used for another request: it must be refused, if the first one has been executed. */
+  /** Sometimes reuses the key for another request, which must be rejected if the first was executed. */
   #end(process: SimulatedProcess): void {
     const { cluster, random, draws, requests } = this.#parts;
     this.#settle();
@@ -149,7 +149,7 @@ export class KeyedWrite {
   }
 }
 
-/** Of this attempt, whatever became of others. */
+/** Whether this attempt failed authentication or authorization. Says nothing about other attempts. */
 function isRefusedToken(outcome: Outcome | null): boolean {
   if (outcome?.kind === "refused") return outcome.code === "UNAUTHENTICATED";
   return outcome?.kind === "applied" && refusalsOfTokens.includes(outcome.result.kind);
@@ -164,7 +164,7 @@ function isCertain(outcome: Outcome | null): boolean {
   );
 }
 
-/** What is remembered of a large transaction may lack the results of its operations. */
+/** The comparable part of a result: the saved result of a large transaction may lack its operations' results. */
 function said({ result }: Extract<Outcome, { kind: "applied" }>): unknown {
   return plain(result.kind === "txn" ? { ...result, results: null } : result);
 }

@@ -1,7 +1,7 @@
 /**
  * @module
- * Clients that hold leases: each is granted one, puts keys with it, keeps it alive for a while, then gives it up, or
- * just falls silent, and begins anew.
+ * Clients that hold leases. Each obtains a lease, attaches keys, keeps it alive for a while, revokes it or lets it
+ * expire, and starts again.
  */
 
 import type { IngressRequest, Outcome } from "../../../../src/actors/ingress/request.ts";
@@ -11,7 +11,7 @@ import type { SimulatedProcess } from "../node/process.ts";
 import type { Random } from "../random.ts";
 import type { World } from "../world.ts";
 
-/** Asks one thing of some node; null: nobody will answer. */
+/** Sends one request to some node. The outcome is null if no response will come. */
 export type Ask = (
   request: IngressRequest,
   last: SimulatedProcess | null,
@@ -23,7 +23,7 @@ interface Held {
   readonly ttlMs: number;
 }
 
-/** Of the times that a client begins anew. */
+/** The fraction of rounds in which a client lets several leases expire together. */
 const togetherShare = 0.2;
 
 export class LeaseHolder {
@@ -50,7 +50,7 @@ export class LeaseHolder {
     });
   }
 
-  /** So many leases, granted at once, end together: nobody keeps them alive. */
+  /** Grants `count` leases at once and renews none, so they expire together. */
   #leaveTogether(ttlMs: number, count: number): void {
     let left = count;
     const onSettled = (): void => {
@@ -60,7 +60,7 @@ export class LeaseHolder {
     for (let granted = 0; granted < count; granted++) this.#write({ kind: "leaseGrant", ttlMs }, onSettled);
   }
 
-  /** A few turns of work under the lease. */
+  /** Sends a few requests under the lease. */
   #hold(held: Held, turns: number): void {
     if (turns === 0) return this.#end(held);
     const next = (): void =>

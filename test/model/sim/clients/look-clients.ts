@@ -1,7 +1,7 @@
 /**
  * @module
- * Looks at several keys at once: a transaction that only reads, or a listing as of some revision. Its parts are of one
- * revision, whatever is written meanwhile and whatever history has lost.
+ * Reads of several keys: a read-only transaction, or a listing at some revision. All results must come from one
+ * revision, despite concurrent writes and compaction.
  */
 
 import type { IngressRequest, Outcome } from "../../../../src/actors/ingress/request.ts";
@@ -26,7 +26,7 @@ export interface LookParts {
 export class Look {
   readonly request: Extract<IngressRequest, { kind: "read" }>;
   readonly #parts: LookParts;
-  /** What anybody had been answered with before. */
+  /** The highest revision acknowledged before this read started. */
   readonly #floor: number;
 
   constructor(parts: LookParts) {
@@ -35,14 +35,14 @@ export class Look {
     this.request = { kind: "read", stale: parts.random.chance(0.3), minRevision: 0, redirect: false };
   }
 
-  /** The node may be read, or says that it may not. */
+  /** Reads and checks the result, if the node has granted the read. */
   onSettled(outcome: Outcome | null, process: SimulatedProcess): void {
     if (outcome?.kind !== "readable" || process.view === null) return;
     const { world, clientWatch } = this.#parts.cluster;
     const moment = process.view.moment();
     if (!this.request.stale) {
       world.check(moment.revision >= this.#floor, "Read safety", () => {
-        return `${process.id} shows revision ${moment.revision}, after ${this.#floor} had been acknowledged`;
+        return `${process.id} serves revision ${moment.revision}, after ${this.#floor} had been acknowledged`;
       });
       clientWatch.acknowledge(moment.revision);
     }
@@ -58,7 +58,7 @@ export class Look {
     );
   }
 
-  /** Gives how the answer differs from the model's; null when it does not. */
+  /** Describes how the result differs from the model's; null if it does not. */
   async #transact(moment: StateMoment): Promise<string | null> {
     const { cluster, draws, random } = this.#parts;
     const transaction = draws.lookingTransaction(random);
@@ -87,5 +87,5 @@ export class Look {
 
 function differenceOf(found: unknown, expected: unknown, revision: number): string | null {
   if (isSame(found, expected)) return null;
-  return `${JSON.stringify(plain(found))} is shown at revision ${revision}, where it is ${JSON.stringify(expected)}`;
+  return `${JSON.stringify(plain(found))} is returned at revision ${revision}, expected ${JSON.stringify(expected)}`;
 }

@@ -13,20 +13,20 @@ import type { World } from "../world.ts";
 interface Pending {
   readonly ticket: NumberedTicket;
   readonly asked: Asked;
-  /** Null when the process that was asked is gone, or the client is. */
+  /** Called with null if the process has exited or the client has disconnected. */
   readonly onSettled: (outcome: Outcome | null) => void;
-  /** By the clock of the machine that was asked: nobody else's tells it when to give up. */
+  /** On the clock of the machine that received the request, since that machine enforces the deadline. */
   readonly deadlineMs: number;
 }
 
-/** What is asked of nodes and not answered yet. */
+/** The requests that were sent to nodes and have no response yet. */
 export class Requests {
   readonly #cluster: Cluster;
   readonly #world: World;
   readonly #pending = new Map<SimulatedProcess, Map<number, Pending>>();
   readonly #cancelled = new Map<SimulatedProcess, Set<number>>();
   #lastId = 0;
-  /** Nothing more is to be asked. */
+  /** No more requests are sent. */
   isClosed = false;
 
   constructor(cluster: Cluster) {
@@ -42,7 +42,7 @@ export class Requests {
     return waiting;
   }
 
-  /** What should have been answered that long ago, by its kind. */
+  /** Describes the requests whose deadline passed more than `byMs` ago. */
   overdue(byMs: number): string[] {
     const overdue: string[] = [];
     for (const [{ id, machine }, requests] of this.#pending) {
@@ -74,7 +74,7 @@ export class Requests {
       isLeader,
       settings: process.ingress.settings,
     };
-    this.#world.trace.note(`ask ${request.kind}`, id, "request", requestId);
+    this.#world.trace.note(`request ${request.kind}`, id, "request", requestId);
     const requests = this.#pending.get(process) ?? new Map<number, Pending>();
     this.#pending.set(process, requests);
     const deadlineMs = machine.nowMs() + timeoutMs;
@@ -84,7 +84,7 @@ export class Requests {
     return requestId;
   }
 
-  /** The client is gone: an answer may or may not come any more. */
+  /** The client has disconnected: a response may or may not still arrive. */
   cancel(process: SimulatedProcess, requestId: number): void {
     const pending = this.#pending.get(process)?.get(requestId);
     if (pending === undefined) return;
@@ -103,14 +103,14 @@ export class Requests {
       this.#world.check(
         wasCancelled,
         "Every request is answered once",
-        () => `${process.id} answers ${requestId} again`,
+        () => `${process.id} responds to ${requestId} again`,
       );
       return;
     }
     this.#pending.get(process)?.delete(requestId);
     const { asked } = pending;
     this.#cluster.clientWatch.onAnswer(asked, outcome, () => {
-      if (process.view === null || asked.key === null) throw new Error("a state is open when it is called readable");
+      if (process.view === null || asked.key === null) throw new Error("a readable outcome requires an open state");
       return process.view.read(asked.key);
     });
     pending.onSettled(outcome);

@@ -1,9 +1,10 @@
 /**
  * @module
- * Tokens that simulated clients share. They are made, revoked and made anew under few names while others write with them.
+ * The tokens that simulated clients share. A few names are repeatedly created and revoked while clients write with
+ * them.
  *
- * A node finds a token by its own settings, as in production. It does not judge the write: the state machine must refuse
- * alone what the token has no right to.
+ * A node looks a token up in its own metadata, as in production. It does not authorize the write: the state machine
+ * alone must reject what the token does not permit.
  */
 
 import type { IngressRequest, Outcome } from "../../../../src/actors/ingress/request.ts";
@@ -19,20 +20,23 @@ import type { Ask } from "./lease-clients.ts";
 const names = ["one", "two", "three"] as const;
 const prefixes = ["", "key", "key0", "held", "held1", "held2", "pair"] as const;
 const lifeUs = [50_000, 3_000_000] as const;
-/** Of the requests, those with a token. Fewer of those that make tokens and leases, or others would have none to use. */
+/**
+ * The fraction of requests with a token. It is lower for requests that create tokens and leases, or too few would
+ * exist.
+ */
 const tokenShare = 0.5;
 const tokenShareOfMakers = 0.1;
-/** Of those, the ones with a token that was replaced. */
+/** The fraction of those requests that use a replaced token. */
 const oldShare = 0.15;
 
-/** What a request is sent with: the hash of a secret. Null: no token. */
+/** The hash of the secret that a request carries; null for no token. */
 export type Secret = Uint8Array | null;
 
 export class SimulatedTokens {
   readonly #world: World;
   readonly #random: Random;
   readonly #ask: Ask;
-  /** The newest of each name, and those before. */
+  /** The newest token of each name. `#old` holds replaced ones. */
   readonly #newest = new Map<string, Uint8Array>();
   #old: Uint8Array[] = [];
   #made = 0;
@@ -54,7 +58,7 @@ export class SimulatedTokens {
     return random.pick(random.chance(oldShare) && this.#old.length > 0 ? this.#old : [...this.#newest.values()]);
   }
 
-  /** Somebody makes it, and revokes it after a while. */
+  /** Creates the token, revokes it after a while, and repeats. */
   #make(name: string): void {
     const random = this.#random;
     const hash = new Uint8Array(tokenHashBytes);
@@ -89,7 +93,7 @@ function isMaking(operation: Operation): boolean {
   return operation.kind === "setting" || operation.kind === "leaseGrant";
 }
 
-/** The token as the node knows it. Undefined: it answers 401. */
+/** Looks the token up at the node. Undefined means a 401 response. */
 export function grantAt({ ingress }: SimulatedProcess, secret: Uint8Array): Grant | undefined {
   for (const [name, { index, value }] of ingress.settings.list("tokens")) {
     const token = decodeToken(value, { decode });
@@ -98,7 +102,7 @@ export function grantAt({ ingress }: SimulatedProcess, secret: Uint8Array): Gran
   return undefined;
 }
 
-/** A write as its route passes it on. With a token, a lease is kept alive by a command of its own. */
+/** The request as its route submits it. A keep-alive with a token gets its own command. */
 export function withGrant(request: IngressRequest, grant: Grant): IngressRequest {
   const principal = principalOf(grant);
   if (request.kind === "write") {

@@ -1,7 +1,7 @@
 /**
  * @module
- * Watches: each follows the changes of its keys on one node after the other, through production's reader of history.
- * Every change comes once, in order, whole, wherever the watch goes on.
+ * Watch clients. Each follows its keys on one node after another, through the production history reader. Every change
+ * must arrive once, in order and complete, wherever the watch resumes.
  */
 
 import { afterRevision, type ChangePosition, type KeyRange } from "../../../../src/kv/rows/keys.ts";
@@ -33,7 +33,7 @@ export interface WatchParts {
 export class Watch {
   readonly #parts: WatchParts;
   readonly #range: KeyRange;
-  /** The client has seen everything up to here; null: it has seen nothing yet, and begins with what is new. */
+  /** The client has seen all changes up to here. Null: it has seen none, and starts at the current revision. */
   #place: ChangePosition | null = null;
   /** The first of the model's changes that the client has not passed. */
   #next = 0;
@@ -54,7 +54,7 @@ export class Watch {
     this.#after(1_000, 100_000, () => this.#begin(null));
   }
 
-  /** On some node, as the route begins a watch: what says where it begins needs no leader. */
+  /** Starts the watch on some node, as the route does. A watch with a start position needs no leader. */
   #begin(last: SimulatedProcess | null): void {
     const { cluster, draws, requests, random } = this.#parts;
     const process = draws.process(random, last);
@@ -73,13 +73,13 @@ export class Watch {
     });
   }
 
-  /** From what is there now, which is not older than what anybody had been answered with: `floor`. */
+  /** Starts at the current revision, which must be at least the highest acknowledged one. */
   #beginAnew(process: SimulatedProcess, floor: number): void {
     const moment = process.view?.moment();
     const revision = moment?.revision ?? 0;
     void moment?.close();
     this.#parts.cluster.world.check(revision >= floor, "Read safety", () => {
-      return `${process.id} begins a watch at revision ${revision}, after ${floor} had been acknowledged`;
+      return `${process.id} starts a watch at revision ${revision}, after ${floor} had been acknowledged`;
     });
     this.#pass(afterRevision(revision));
   }
@@ -111,7 +111,7 @@ export class Watch {
     );
   }
 
-  /** What was to be given is gone, and the client lists the keys anew. */
+  /** The next changes were compacted, so the client lists the keys again. */
   #onCompacted(process: SimulatedProcess, place: ChangePosition): void {
     const { world, ledger } = this.#parts.cluster;
     world.coverage.sometimes("a watch was compacted");
@@ -124,7 +124,7 @@ export class Watch {
     this.#begin(process);
   }
 
-  /** False: the connection has broken, perhaps before the client had read all of it. */
+  /** Returns false if the connection broke, possibly before the client had read all changes. */
   #onChanges(process: SimulatedProcess, { changes, through }: ChangesRead): boolean {
     const { random } = this.#parts;
     const breaks = random.chance(0.15);
@@ -142,12 +142,12 @@ export class Watch {
     const { revision, ordinal, key, record, previous } = change;
     const given = { revision, ordinal, key, record: toldOf(record), previous: toldOf(previous) };
     world.check(isSame(given, expected ?? null), invariant, () => {
-      return `${id} gives ${JSON.stringify(plain(given))}, and it is the turn of ${JSON.stringify(expected)}`;
+      return `${id} delivers ${JSON.stringify(plain(given))}, expected ${JSON.stringify(expected)}`;
     });
     world.coverage.sometimes("a watch was given a change");
   }
 
-  /** The next of the model's changes that it watches, which counts as given. */
+  /** Consumes the model's next change in the watched range. */
   #take(): ModelChange | undefined {
     const change = this.#peek();
     this.#next += 1;
@@ -163,12 +163,15 @@ export class Watch {
     return undefined;
   }
 
-  /** Without a process to blame, the client begins there; else it must have been given everything up to there. */
+  /**
+   * Advances to `through`. With a process, every change up to there must have been delivered; without one, the watch
+   * starts there.
+   */
   #pass(through: ChangePosition, process: SimulatedProcess | null = null): void {
     this.#place = through;
     for (let change = this.#peek(); change !== undefined && !isAbove(change, through); change = this.#peek()) {
       this.#parts.cluster.world.check(process === null, invariant, () => {
-        return `${process?.id ?? ""} says that all is given up to ${through.revision}/${through.ordinal}, and has not given ${JSON.stringify(change)}`;
+        return `${process?.id ?? ""} reports progress to ${through.revision}/${through.ordinal}, but has not delivered ${JSON.stringify(change)}`;
       });
       this.#next += 1;
     }

@@ -1,14 +1,14 @@
 /**
  * @module
- * The write session that the simulated clients share: the next one is opened once the last has many writes. So writes of
- * one session are under way together, at different nodes, and come in any order.
+ * The write session that the simulated clients share. A new one opens after a fixed number of writes. Writes of one
+ * session are therefore in flight at different nodes at once, and arrive in any order.
  */
 
 import type { Outcome } from "../../../../src/actors/ingress/request.ts";
 import type { Idempotency, Operation, SessionPlace } from "../../../../src/kv/command.ts";
 import { requestHashBytes, sessionIdBytes } from "../../../../src/kv/limits.ts";
 
-/** A few, so that there are several sessions in a run. */
+/** Small, so that a run has several sessions. */
 const writesPerSession = 40;
 
 interface Session {
@@ -17,10 +17,10 @@ interface Session {
   readonly awaited: Set<number>;
 }
 
-/** A write's name, until `settle` is called. */
+/** A write's request id, which is awaited until `settle` is called. */
 export interface NumberedName {
   readonly idempotency: Idempotency & { readonly place: SessionPlace };
-  /** Nobody sends the write again. */
+  /** Called when the write will not be sent again. */
   readonly settle: () => void;
 }
 
@@ -29,7 +29,7 @@ export class SimulatedSessions {
   #opened = 0;
   #isOpening = false;
 
-  /** What is to be asked of a node to have a session; null while there is one, or one is on its way. */
+  /** The request that opens a session; null while one is open or opening. */
   opening(): { readonly operation: Operation; readonly onSettled: (outcome: Outcome | null) => void } | null {
     if (this.#isOpening || this.#session !== null) return null;
     this.#isOpening = true;
@@ -43,7 +43,7 @@ export class SimulatedSessions {
     return { operation: { kind: "sessionOpen", sessionId: id }, onSettled };
   }
 
-  /** Null without a session. */
+  /** The next request id; null without a session. */
   name(): NumberedName | null {
     const session = this.#session;
     if (session === null) return null;

@@ -1,6 +1,6 @@
 /**
  * @module
- * What goes wrong with disks: they hang, fail, are full, and change what they hold.
+ * Disk faults: hangs, I/O errors, full disks, bit flips and rollbacks.
  */
 
 import { isJoint, levelOf } from "../../../../src/raft/members/configuration.ts";
@@ -17,7 +17,7 @@ import type { Machine } from "./process.ts";
 export class DiskFaults {
   readonly #cluster: Cluster;
   readonly #world: World;
-  /** Does something so many microseconds later, unless the storm is over by then. */
+  /** Runs `work` after a delay, unless the fault phase has ended by then. */
   readonly #after: (delayUs: number, work: () => void) => void;
 
   constructor(cluster: Cluster, after: (delayUs: number, work: () => void) => void) {
@@ -56,12 +56,12 @@ export class DiskFaults {
     const operations = random.chance(0.5) ? 1 : Number.POSITIVE_INFINITY;
     this.#world.fault("failingDisk", machine.id, "", [], () => {
       machine.disk.fail(operations);
-      // One that has failed its node is taken up again by somebody who looks after it.
+      // An operator restarts the node if the error has stopped it.
       this.#after(downUs, () => this.#cluster.start(machine));
     });
   }
 
-  /** Until somebody makes room; whoever starts the node before sees it end again with its first write. */
+  /** Fills the disk for a while. A node that restarts before space is freed exits again on its first write. */
   #fill(random: Random): void {
     const machine = this.#machine(random);
     const fullUs = random.logUniform(50_000, 4_000_000);
@@ -76,7 +76,7 @@ export class DiskFaults {
     });
   }
 
-  /** An old copy is put back, if that is what the others can notice: one at a time. */
+  /** Restores an old disk image, but only if the other nodes can detect that, and only one at a time. */
   #setBack(random: Random): void {
     const machine = this.#machine(random);
     const laterUs = random.logUniform(300_000, 5_000_000);
@@ -85,7 +85,7 @@ export class DiskFaults {
       this.#cluster.end(machine, { withPower: false });
       const image = machine.takeImage();
       this.#cluster.start(machine);
-      // Worst is a copy when one voter is behind, and the leader, who knows most, is away.
+      // The worst case: one voter lags, and the leader, which has the newest peer records, is down.
       const isWorst = random.chance(0.6);
       const behindFromUs = Math.min(laterUs / 2, 600_000);
       if (isWorst) this.#after(behindFromUs, () => this.#leaveBehind(machine, random, laterUs - behindFromUs));
@@ -93,7 +93,7 @@ export class DiskFaults {
         if (!this.#isNoticed(machine, image)) return;
         this.#cluster.end(machine, { withPower: false });
         this.#world.coverage.sometimes("a disk was set back");
-        this.#world.trace.note("set back", machine.id, "to term index", image.reach.term, image.reach.index);
+        this.#world.trace.note("rollback", machine.id, "to term index", image.reach.term, image.reach.index);
         image.putBack();
         if (isWorst) this.#endLeader(random);
         this.#cluster.start(machine);
@@ -101,7 +101,7 @@ export class DiskFaults {
     });
   }
 
-  /** Another voter than the leader hears nobody. */
+  /** Isolates a follower other than `machine`. */
   #leaveBehind(machine: Machine, random: Random, lengthUs: number): void {
     const { processes, machines, network } = this.#cluster;
     const others = processes.filter(({ id, raft }) => id !== machine.id && raft.core?.role === "follower");
@@ -120,7 +120,7 @@ export class DiskFaults {
     this.#after(random.logUniform(500_000, 6_000_000), () => this.#cluster.start(leader));
   }
 
-  /** Is there, in every quorum with this node, another voter that has it on its disk that there was more? */
+  /** Whether every quorum with this node includes another voter whose stored peer record is newer than the image. */
   #isNoticed(machine: Machine, { start, reach, configuration }: DiskImage): boolean {
     const { ledger } = this.#cluster;
     const { configuration: now } = ledger;
@@ -135,7 +135,7 @@ export class DiskFaults {
     return !isQuorum(now, [machine.nodeId, ...unaware]);
   }
 
-  /** One bit of a log at rest reads wrong, until the disk is mended: so long its node must not begin. */
+  /** Flips one bit in the log of a stopped node. The node must not start until the disk is repaired. */
   #flipBit(random: Random): void {
     const machine = this.#machine(random);
     const wrongUs = random.logUniform(50_000, 4_000_000);

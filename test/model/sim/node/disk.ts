@@ -1,21 +1,21 @@
 /**
  * @module
- * One machine's disk: how long it takes, when it fails, and which process still hears of it.
+ * One machine's disk: its latency, its failures, and which process receives a completion.
  */
 
 import { StorageError } from "../../../../src/base/errors/balsa-error.ts";
 import type { Random } from "../random.ts";
 import type { World } from "../world.ts";
 
-/** What is on a disk and can lose what was not synced. */
+/** Data on a disk that can lose its unsynced part. */
 export interface Surface {
-  /** The process is gone. What it had not been told to be written may be there or not. */
+  /** The process was killed. Writes that had not completed may or may not be on disk. */
   onKill(): void;
-  /** The power is gone: what was not synced may be there, or not, or in part. */
+  /** The power was cut. Unsynced writes may be complete, partial or missing. */
   onPowerCut(): void;
 }
 
-/** A full disk still reads, and still syncs what is there. */
+/** A full disk can still read, and can still sync existing data. */
 export type DiskUse = "reads" | "writes";
 
 export class SimulatedDisk {
@@ -23,14 +23,14 @@ export class SimulatedDisk {
   readonly #world: World;
   readonly #random: Random;
   readonly #surfaces: Surface[] = [];
-  /** The process that hears of what is finished: none hears of what an earlier one has begun. */
+  /** The number of the current process. Operations of earlier processes never complete. */
   #process = 0;
   #hungUntil = 0;
-  /** Operations that are still to fail: one, or all from now on. */
+  /** The number of operations that will still fail: one, or all. */
   #failures = 0;
-  /** Nothing can be written; what is there can be read. */
+  /** Writes fail; reads succeed. */
   isFull = false;
-  /** Whether a process has met a failure. */
+  /** Whether the current process has seen a failure. */
   hasFailed = false;
 
   constructor(world: World, node: string) {
@@ -55,7 +55,7 @@ export class SimulatedDisk {
     this.#failures = operations;
   }
 
-  /** What was begun ends in silence, and the disk works again for the next process. */
+  /** Drops the operations in flight without completing them, and resets the disk for the next process. */
   end(withPower: boolean): void {
     this.#process += 1;
     this.#hungUntil = 0;
@@ -67,14 +67,14 @@ export class SimulatedDisk {
     }
   }
 
-  /** Everybody's storm is over. */
+  /** Clears all faults. */
   mend(): void {
     this.#hungUntil = Math.min(this.#hungUntil, this.#world.now);
     this.#failures = 0;
     this.isFull = false;
   }
 
-  /** As `run`, for those who wait by a promise. */
+  /** Like `run`, but returns a promise. */
   done(use: DiskUse, finish: () => void, onFailed?: () => void): Promise<void> {
     return new Promise((resolve, reject) => {
       this.run(
@@ -93,10 +93,7 @@ export class SimulatedDisk {
     });
   }
 
-  /**
-   * One operation: `finish` runs when the disk has done it, `fail` when it could not, neither when the process ends
-   * before.
-   */
+  /** Runs one operation. Calls `finish` on success, `fail` on failure, and neither if the process exits first. */
   run(use: DiskUse, finish: () => void, fail: (cause: StorageError) => void): void {
     const world = this.#world;
     const process = this.#process;
@@ -114,7 +111,7 @@ export class SimulatedDisk {
       if (this.#failures > 0) this.#failures -= 1;
       this.hasFailed = true;
       if (isRefused) world.coverage.sometimes("a full disk failed a node");
-      // The bytes of a write that failed may be there all the same.
+      // The bytes of a failed write may still be on disk.
       world.coverage.sometimes("a disk failed a node");
       fail(new StorageError(`the simulated disk of ${this.node} has failed`));
     };

@@ -1,6 +1,6 @@
 /**
  * @module
- * What a log says as far as it is on disk whatever happens, followed write by write for those who watch.
+ * The durable contents of a log, tracked write by write for the invariant checkers.
  */
 
 import type { Reach } from "../../../../src/raft/rollback/record.ts";
@@ -18,11 +18,11 @@ export class DurableContents {
   hardState: HardState = { currentTerm: 0, votedFor: null };
   /** The entry before the first one. */
   startIndex = 0;
-  /** Where the last write stands. */
+  /** The location of the last write. */
   lastWrite: { readonly name: string; readonly position: number } = { name: "", position: 0 };
   #startTerm = 0;
   #lastIndex = 0;
-  /** Of the entries above the start, by index. */
+  /** The terms of the entries above the start, by index. */
   readonly #terms: Map<number, number> = new Map();
   #mark: Buffer = Buffer.alloc(0);
 
@@ -47,7 +47,7 @@ export class DurableContents {
     return index === this.startIndex ? this.#startTerm : (this.#terms.get(index) ?? null);
   }
 
-  /** What stands there in the file of a segment is synced: a write; or its head, and the write behind that. */
+  /** Records that the data at `position` in a segment file is synced: a write, or the header and the write after it. */
   note(name: string, position: number, file: Buffer): void {
     let at = position;
     if (position === 0) at = this.#takeHead(file);
@@ -55,7 +55,7 @@ export class DurableContents {
     const bytes = measureWrite(this.#mark, at, file.subarray(at));
     if (bytes === null) return;
     const write = openWrite(file.subarray(at, at + bytes));
-    // A head is written again at the start: what stands behind it may be a torn write.
+    // A header is rewritten at startup, and a torn write may follow it.
     if (write === null && position === 0) return;
     if (write === null) throw new Error(`${name} holds no write at ${at}`);
     this.lastWrite = { name, position: at };
@@ -71,11 +71,11 @@ export class DurableContents {
     if (start !== null) this.#startAt(start);
   }
 
-  /** Gives where it ends. */
+  /** Reads the segment header and returns its end offset. */
   #takeHead(file: Buffer): number {
     const bytes = measureSegmentHead(file);
     const head = typeof bytes === "number" ? decodeSegmentHead(file.subarray(0, bytes)) : null;
-    if (typeof bytes !== "number" || head === null) throw new Error("a segment that has its name has a head");
+    if (typeof bytes !== "number" || head === null) throw new Error("a segment with its final name has a header");
     this.#mark = head.mark;
     this.hardState = head.hardState;
     this.#truncate(head.after.index);

@@ -1,7 +1,7 @@
 /**
  * @module
- * The files of a log and its watermark on a simulated disk: what is synced survives everything, what is not may be
- * there after a power cut, or in part.
+ * The log and watermark files on a simulated disk. Synced data survives every crash. After a power cut, unsynced data
+ * may be complete, partial or missing.
  */
 
 import type { LogFiles } from "../../../../src/storage/log/log-files.ts";
@@ -20,14 +20,14 @@ interface Write {
   readonly bytes: Buffer;
 }
 
-/** A change of names is there or not, and synced when it is there. */
+/** Directory operations are atomic, and durable once they have happened. */
 type Change =
   | Write
   | { readonly kind: "create"; readonly name: string; readonly bytes: number }
   | { readonly kind: "rename"; readonly from: string; readonly to: string }
   | { readonly kind: "remove"; readonly name: string };
 
-/** A write that is in its file and not synced, with what it replaced. */
+/** An unsynced write, with the bytes that it replaced. */
 interface Unsynced {
   readonly write: Write;
   readonly replaced: Buffer;
@@ -35,17 +35,17 @@ interface Unsynced {
 
 export class LogDisk implements LogFiles, Surface {
   readonly place: string;
-  /** What is there whatever happens. */
+  /** The contents that survive any crash. */
   durable: DurableContents = new DurableContents();
-  /** What was there before an older image took its place; null: none did. */
+  /** The contents before a rollback; null if there is no unresolved rollback. */
   forgotten: DurableContents | null = null;
   readonly #world: World;
   readonly #disk: SimulatedDisk;
   #files = new MemoryLogFiles();
   #unsynced: Unsynced[] = [];
-  /** Begun and not finished: a crash decides about them. */
+  /** Changes in flight. A crash decides at random whether they happen. */
   readonly #underWay = new Set<Change>();
-  /** The byte that reads wrong. */
+  /** The corrupted byte. */
   #flipped: { readonly file: Buffer; readonly position: number; readonly mask: number } | null = null;
 
   constructor(world: World, disk: SimulatedDisk) {
@@ -104,7 +104,7 @@ export class LogDisk implements LogFiles, Surface {
     }
   }
 
-  /** A bit of what is written reads wrong until it is mended. Of the last write it might as well be a torn one. */
+  /** Flips one bit until `repair` is called. Spares the last write, where damage would look like a torn write. */
   flipBit(random: Random): void {
     const { name, position: end } = this.durable.lastWrite;
     if (end === 0) return;
@@ -122,7 +122,9 @@ export class LogDisk implements LogFiles, Surface {
     this.#flipped = null;
   }
 
-  /** Of a disk whose process has ended with its power: everything there is synced. Gives what puts it back. */
+  /**
+   * Copies the files, and returns a function that restores them. Call it after a power cut, when all data is synced.
+   */
   takeImage(): () => void {
     const [files, durable] = [this.#files.copy(), this.durable.copy()];
     return () => {
@@ -160,7 +162,7 @@ export class LogDisk implements LogFiles, Surface {
     return changes;
   }
 
-  /** Memory does it before it gives its promise. */
+  /** The in-memory files apply a change synchronously, so their promises can be ignored. */
   #apply(change: Change): void {
     switch (change.kind) {
       case "create":
@@ -186,7 +188,7 @@ export class LogDisk implements LogFiles, Surface {
     this.#files.file(name).set(bytes, position);
   }
 
-  /** All of it gets there but a stretch somewhere, or its end. */
+  /** Writes everything except a random range in the middle or at the end. */
   #tear(write: Write): void {
     this.#world.coverage.sometimes("a write was torn");
     const { random } = this.#disk;
@@ -197,7 +199,7 @@ export class LogDisk implements LogFiles, Surface {
     this.#put({ ...write, position: write.position + to, bytes: write.bytes.subarray(to) });
   }
 
-  /** Whatever was written to the file before is synced with it. */
+  /** A sync covers all earlier writes to the file. */
   #sync(name: string): void {
     const synced = this.#unsynced.filter(({ write }) => write.name === name);
     this.#unsynced = this.#unsynced.filter(({ write }) => write.name !== name);
@@ -278,7 +280,7 @@ export class SimulatedSlotFile implements SlotFile, Surface {
   }
 
   #own(): Buffer {
-    if (this.#bytes === null) throw new Error("a watermark is made before it is written to");
+    if (this.#bytes === null) throw new Error("a watermark is created before it is written to");
     return this.#bytes;
   }
 }

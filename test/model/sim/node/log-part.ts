@@ -1,6 +1,6 @@
 /**
  * @module
- * The log actor of a simulated process: production's turn, log format and watermark over a simulated disk.
+ * The log actor of a simulated process: the production step function, log format and watermark on a simulated disk.
  */
 
 import {
@@ -24,10 +24,10 @@ import type { WitnessDisk } from "./witness-disk.ts";
 
 const sweepIntervalUs = 10_000;
 const watermarkSyncIntervalMs = 100;
-/** So that snapshots of small logs become due. */
+/** Small, so that small logs trigger snapshots. */
 const sizeStepBytes = 300;
 const writeBytesMax = 20_000;
-/** So that a log has several. */
+/** Small, so that a log has several segments. */
 const segmentSizes = { firstBytes: 500, bytesMax: 8_000 };
 
 export interface LogPartOptions {
@@ -38,7 +38,7 @@ export interface LogPartOptions {
   readonly slots: SimulatedSlotFile;
   readonly witness: WitnessDisk;
   readonly reply: (messages: readonly LogToRaft[]) => void;
-  /** The disk has failed. */
+  /** Called when the disk fails. */
   readonly fail: (cause: unknown) => void;
 }
 
@@ -85,7 +85,7 @@ export class LogPart {
   }
 
   #turn(inputs: readonly LogInput[]): void {
-    if (this.#actor === null) throw new Error("the log is open before it is asked");
+    if (this.#actor === null) throw new Error("the log is opened before its first input");
     this.#carryOut(turn(this.#actor, inputs));
   }
 

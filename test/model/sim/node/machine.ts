@@ -1,6 +1,6 @@
 /**
  * @module
- * One machine of a simulated cluster: what outlives its processes, and its clock.
+ * One machine of a simulated cluster: its clock, and the data that outlives its processes.
  */
 
 import type { Identity } from "../../../../src/actors/protocol/config.ts";
@@ -13,22 +13,22 @@ import { LogDisk, SimulatedSlotFile } from "./log-disk.ts";
 import { StateDisk } from "./state-disk.ts";
 import { WitnessDisk } from "./witness-disk.ts";
 
-/** Of formats, that the release under test reads. */
+/** The highest cluster version that the release under test supports. */
 export const newestLevel: number = levelMax;
 
 const clusterId = "simulated";
 
 export interface DiskImage {
-  /** The number of the last start before. */
+  /** The number of the last start before the image was taken. */
   readonly start: number;
   readonly reach: Reach;
-  /** As it had been applied. */
+  /** The applied configuration. */
   readonly configuration: Configuration;
   readonly putBack: () => void;
 }
 
 export class Hardware {
-  /** Names the machine: its node's id, and for a later data directory under that id a number behind it (`n3.2`). */
+  /** The node id, followed by a number for each later data directory under that id (`n3.2`). */
   readonly id: string;
   readonly nodeId: string;
   readonly identity: Identity;
@@ -37,19 +37,19 @@ export class Hardware {
   readonly slots: SimulatedSlotFile;
   readonly states: StateDisk;
   readonly witness: WitnessDisk;
-  /** Whether it founds a cluster when its log is empty. */
+  /** Whether it bootstraps a cluster when its log is empty. */
   readonly founds: boolean;
-  /** Of the release that its next process is. */
+  /** The highest cluster version that its next process supports. */
   levelMax: number;
-  /** Whether the cluster's level was raised in its log, so that it cannot go back to the older release. */
+  /** Whether its log has raised the cluster version, which rules out a downgrade. */
   isRaised = false;
-  /** Processes that it has had. */
+  /** The number of processes started so far. */
   starts = 0;
-  /** Whether it stays down, once it is. */
+  /** Whether it stays down after its next stop. */
   isRetired = false;
-  /** Whether an older image was ever put back. */
+  /** Whether its disk was ever rolled back. */
   wasSetBack = false;
-  /** Whether its node was refilled, with a new directory: nobody starts this one again. */
+  /** Whether a resync has replaced this data directory. The machine never starts again. */
   isGivenUp = false;
   readonly #world: World;
   #rate = 1;
@@ -70,14 +70,14 @@ export class Hardware {
     this.levelMax = world.swarm.isUpgraded ? 1 : newestLevel;
   }
 
-  /** Milliseconds of its own monotonic clock. */
+  /** Milliseconds on the machine's monotonic clock. */
   nowMs(): number {
     return this.#sinceMs + ((this.#world.now - this.#sinceUs) / 1000) * this.#rate;
   }
 
   /**
-   * What it holds while no process runs, to be put back later. The power is cut both times: a process that was killed before
-   * may have left writes that are not synced, and they belong to neither image.
+   * Copies the disk of a stopped machine, for a later rollback. Copying and restoring both cut the power first: a
+   * killed process may have left unsynced writes, which belong to neither image.
    */
   takeImage(): DiskImage {
     this.disk.end(false);
@@ -96,12 +96,12 @@ export class Hardware {
     };
   }
 
-  /** Does it lack, since an older image was put back, what it once held? */
+  /** Whether it still lacks data that it lost in a rollback. */
   get isSetBack(): boolean {
     return this.log.forgotten !== null;
   }
 
-  /** How many of its own milliseconds pass in one true one. */
+  /** The speed of its clock relative to true time. */
   get clockRate(): number {
     return this.#rate;
   }
@@ -113,12 +113,12 @@ export class Hardware {
   }
 }
 
-/** The id under which the node of that machine speaks. */
+/** The node id of a machine. */
 export function nodeIdOf(id: string): string {
   return id.replace(/\..*$/, "");
 }
 
-/** The same for the whole life of a machine's disk. */
+/** Constant for the lifetime of a machine's disk. */
 export function incarnationOf(id: string): string {
   return id.slice(1).replace(".", "f").padStart(32, "0");
 }

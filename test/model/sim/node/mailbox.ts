@@ -1,19 +1,19 @@
 /**
  * @module
- * Mailboxes and edges of a simulated node: what gathers while an actor is busy is stepped through together, order
- * is kept within an edge, and nothing is promised between edges.
+ * The mailboxes and channels of a simulated node. Inputs that arrive while an actor is busy are handled in one step.
+ * Order is preserved within a channel, but not across channels.
  */
 
 import { decode, encodePooled } from "../../../../src/base/cbor/codec.ts";
 import type { Random } from "../random.ts";
 import type { World } from "../world.ts";
 
-/** What all actors of one process share. */
+/** The lifecycle that all actors of one process share. */
 export interface Life {
   readonly isAlive: boolean;
-  /** The process does nothing until then. */
+  /** The process is paused until this time. */
   readonly pausedUntil: number;
-  /** An actor has failed, and with it the process. */
+  /** Fails the process because one of its actors has failed. */
   fail(cause: unknown): void;
 }
 
@@ -39,7 +39,7 @@ export class Mailbox<Input> {
     return this.#inputs.length;
   }
 
-  /** One that is `patient` comes with the next turn, and begins none. */
+  /** A deferred input is handled with the next step, but does not schedule one. */
   push(input: Input, patient = false): void {
     this.#inputs.push(input);
     if (!patient) this.#schedule();
@@ -69,7 +69,7 @@ export class Mailbox<Input> {
     if (this.#inputs.length > 0 && this.#life.isAlive) this.#schedule();
   };
 
-  /** What one turn takes in. */
+  /** Removes the inputs for one step. */
   #take(): readonly Input[] {
     if (this.#inputs.length > inputsPerTurnMax) return this.#inputs.splice(0, inputsPerTurnMax);
     const inputs = this.#inputs;
@@ -77,7 +77,7 @@ export class Mailbox<Input> {
     return inputs;
   }
 
-  /** The thread stands still until then. */
+  /** The thread is blocked until this time. */
   get freeFrom(): number {
     return Math.max(this.#stalledUntil, this.#life.pausedUntil);
   }
@@ -97,7 +97,7 @@ export class SimulatedEdge<Message> {
     this.#deliver = deliver;
   }
 
-  /** One frame, encoded and decoded as between threads. */
+  /** Sends one frame, encoded and decoded as between real threads. */
   send(messages: readonly Message[]): void {
     const frame = encodePooled(messages);
     const usual = 10 + this.#random.below(40);

@@ -1,7 +1,6 @@
 /**
  * @module
- * One process of a simulated node: the four actors as production steps them, joined by simulated edges, over what
- * its machine has on disk.
+ * One process of a simulated node: the four production actors, joined by simulated channels, on its machine's disk.
  */
 
 import { ingressDefaults } from "../../../../src/actors/ingress/limits.ts";
@@ -26,16 +25,16 @@ import { Hardware } from "./machine.ts";
 import { type Life, Mailbox, SimulatedEdge } from "./mailbox.ts";
 import { StorePart } from "./store-part.ts";
 
-/** What a process tells those who run and watch it. */
+/** The callbacks through which a process reports to the cluster and its checkers. */
 export interface Surroundings {
   beforeRaftTurn(process: SimulatedProcess, inputs: readonly RaftActorInput[]): void;
   afterRaftTurn(process: SimulatedProcess, effects: RaftActorEffects): void;
-  /** Messages and snapshots that leave for other nodes. */
+  /** Sends messages and snapshots to other nodes. */
   carry(process: SimulatedProcess, effects: RaftActorEffects): void;
   answer(process: SimulatedProcess, requestId: number, outcome: Outcome): void;
   onApplied: StorePartListener<"onApplied">;
   onInstalled: StorePartListener<"onInstalled">;
-  /** The process ends by itself: its disk has failed, or its code. */
+  /** The process exits because its disk or its code has failed. */
   onFailed(process: SimulatedProcess, cause: unknown): void;
 }
 
@@ -47,7 +46,7 @@ type StorePartListener<Name extends keyof StoreListeners> = (
 
 export const actorNames = ["ingress", "raft", "log", "store"] as const;
 
-/** A board cell shows what it held that many microseconds ago at most. */
+/** The maximum staleness of a shared counter, in microseconds. */
 const boardLagUsMax = 20_000;
 
 /** A machine and the process that currently runs on it. */
@@ -56,10 +55,10 @@ export class Machine extends Hardware {
 }
 
 export class SimulatedProcess implements Life {
-  /** Its machine's. */
+  /** The id of its machine. */
   readonly id: string;
   readonly machine: Machine;
-  /** Which of its machine's processes it is, from 1. */
+  /** Counts the processes of its machine, from 1. */
   readonly number: number;
   isAlive = true;
   pausedUntil = 0;
@@ -92,7 +91,7 @@ export class SimulatedProcess implements Life {
       origin,
       pendingRequestsMax: 1000,
       proposalsInFlightMax: world.swarm.proposalsInFlightMax,
-      // There are few clients here: as few as two gather.
+      // A simulation has few clients, so two are enough for a group commit.
       gathering: { ...ingressDefaults.gathering, writersMin: 2 },
       leaseReads: world.swarm.leaseReads,
     });
@@ -147,7 +146,7 @@ export class SimulatedProcess implements Life {
     mailboxes[actor].stall(untilUs);
   }
 
-  /** Ticks of an actor. They come once after a pause or a stall of its thread, however many times they were due. */
+  /** Schedules an actor's ticks. After a pause or a stall, all missed ticks collapse into one. */
   #every(intervalMs: number, mailbox: Mailbox<RaftActorInput> | Mailbox<IngressInput>): void {
     const { schedule } = this.#world;
     const next = (): void => {
@@ -225,7 +224,7 @@ export class SimulatedProcess implements Life {
     });
   }
 
-  /** As the thread of ingress does it. */
+  /** Publishes whether ingress waits for the state, as the real ingress thread does. */
   #showAwaiting(seenIndex: number): void {
     const { awaitsState } = this.ingress;
     const { board } = this.store;
@@ -234,7 +233,7 @@ export class SimulatedProcess implements Life {
     if (awaitsState && board.get("appliedIndex") > seenIndex) this.ingressMailbox.push({ kind: "stateMoved" });
   }
 
-  /** The board's cells, which may be seen late, but never go back. */
+  /** Reads the shared counters. Their values may be stale, but never decrease. */
   #seen(): { readonly appliedIndex: number; readonly revision: number } {
     const { board } = this.store;
     const world = this.#world;

@@ -1,7 +1,7 @@
 /**
  * @module
- * Snapshots on their way between two simulated nodes, over a connection of their own: chunk by chunk, each answered
- * before the next, through production's own book-keeping of both ends.
+ * Snapshot transfers between simulated nodes, each on its own connection. Every chunk is acknowledged before the next
+ * is sent, using the production bookkeeping at both ends.
  */
 
 import type { SendSnapshot } from "../../../../src/actors/raft/input.ts";
@@ -18,7 +18,7 @@ const stallUs = 10_000_000;
 export class SnapshotTransfers {
   readonly #world: World;
   readonly #network: Network;
-  /** The newest from one node to another. */
+  /** The newest transfer for each sender and receiver. */
   readonly #running = new Map<string, Transfer>();
 
   constructor(world: World, network: Network) {
@@ -103,7 +103,7 @@ class Transfer {
     this.#read(to, ack.offset);
   }
 
-  /** The receiver's core hears of it before the sender's does. */
+  /** The receiver's core is notified before the sender's. */
   #announce(to: SimulatedProcess): void {
     if (this.#hasEnded || !to.isAlive) return;
     const { message } = this.#send;
@@ -122,7 +122,7 @@ class Transfer {
   #travel(from: string, to: string, arrive: () => void): void {
     if (this.#hasEnded) return;
     const delay = this.#network.travelUs(from, to);
-    // A piece that is lost ends the connection; one end hears of it late.
+    // A lost chunk ends the connection, which the sender notices late.
     if (delay === null) {
       this.#world.schedule.after(500_000, () => this.end(false));
       return;
@@ -132,7 +132,7 @@ class Transfer {
     });
   }
 
-  /** Gives the transfer up unless it goes on within the limit. */
+  /** Aborts the transfer unless it makes progress within `stallUs`. */
   #watch(): void {
     this.#progress += 1;
     const seen = this.#progress;

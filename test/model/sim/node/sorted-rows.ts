@@ -1,13 +1,13 @@
 /**
  * @module
- * Rows in the order of their keys, held so that a range of them costs what it gives.
+ * Rows sorted by key, so that the cost of a range scan is proportional to its result.
  */
 
 import type { Row } from "../../../../src/storage/state/state-storage.ts";
 
 export class SortedRows {
   readonly #rows = new Map<string, Row>();
-  /** Of the keys, as `keyName` gives them: ascending, which is the order of their bytes. */
+  /** The `keyName` of every key, ascending, which is also byte order. */
   readonly #names: string[] = [];
 
   copy(): SortedRows {
@@ -34,7 +34,7 @@ export class SortedRows {
     if (this.#rows.delete(name)) this.#names.splice(this.#position(name), 1);
   }
 
-  /** Adds to `found` those with names in [from, to), in order, until it holds `rowsMax`. */
+  /** Appends the rows with names in [from, to) to `found`, in order, until it holds `rowsMax`. */
   collect(from: string, to: string, rowsMax: number, found: Row[]): void {
     const end = this.#position(to);
     for (let at = this.#position(from); at < end && found.length < rowsMax; at += 1) {
@@ -43,7 +43,7 @@ export class SortedRows {
     }
   }
 
-  /** Where `name` is or would be; most often that is the end. */
+  /** The position of `name`, or where it would be inserted: usually at the end. */
   #position(name: string): number {
     let to = this.#names.length;
     if (to === 0 || (this.#names[to - 1] ?? "") < name) return to;

@@ -1,8 +1,8 @@
 /**
  * @module
- * One machine's states and snapshots on a simulated disk: generations of rows that are not synced, files that are
- * whole once they have their name. It stands for LevelDB, `CURRENT` and the directory of snapshots; formats,
- * verification and the order of steps are production's.
+ * One machine's states and snapshots on a simulated disk: generations of unsynced rows, and files that are complete
+ * once named. Replaces LevelDB, `CURRENT` and the snapshot directory; formats, verification and the order of steps are
+ * production code.
  */
 
 import { createHash } from "node:crypto";
@@ -38,21 +38,21 @@ import { SortedRows } from "./sorted-rows.ts";
 
 const digestBytes = 32;
 const filesKept = 3;
-/** The first bytes of the rows that go with a snapshot, ascending. */
+/** The key prefixes of the rows that a snapshot includes, ascending. */
 const carriedKinds = Object.values(rowPrefixes)
   .filter((kind) => isCarried(Uint8Array.of(kind)))
   .sort((one, other) => one - other);
 
 /** The rows of one generation. */
 export class StateRows implements StateStorage {
-  /** By the first byte of their keys: kinds of rows are never read together but for a snapshot. */
+  /** By the first byte of the key. Only snapshots read several kinds of rows together. */
   readonly #kinds = new Map<number, SortedRows>();
-  /** Batches that a power cut may take, with what they replaced. */
+  /** Batches that a power cut may lose, with the rows that they replaced. */
   #unsynced: { readonly rows: RowChanges; readonly replaced: readonly RowChange[] }[] = [];
-  /** What the redo file holds, and what it held before: a power cut leaves either. */
+  /** The current and the previous contents of the redo file. A power cut leaves either. */
   redo: RedoBatch | null = null;
   #olderRedo: RedoBatch | null = null;
-  /** What the board has shown as applied since the last power cut. */
+  /** The applied index last published in the shared counters since the last power cut. */
   shownIndex = 0;
 
   saveRedo(batch: RedoBatch<RowChanges>): void {
@@ -87,12 +87,12 @@ export class StateRows implements StateStorage {
     return copy;
   }
 
-  /** What LevelDB has moved to a table by now is on disk. */
+  /** Makes all batches durable, as when LevelDB flushes its memtable. */
   flush(): void {
     this.#unsynced = [];
   }
 
-  /** Each unsynced batch is there, or not. */
+  /** Each unsynced batch survives or is lost as a whole. */
   cutPower(keeps: () => boolean): void {
     const batches = this.#unsynced.splice(0);
     for (const { replaced } of batches.toReversed()) this.#apply(replaced);
@@ -126,7 +126,7 @@ export class StateRows implements StateStorage {
     return Promise.resolve();
   }
 
-  /** Those with keys in [from, to), in order; the first `rowsMax` of them. */
+  /** The first `rowsMax` rows with keys in [from, to), in order. */
   rows(from: Uint8Array, to: Uint8Array, rowsMax: number = Number.POSITIVE_INFINITY): readonly Row[] {
     const [fromName, toName] = [keyName(from), keyName(to)];
     const found: Row[] = [];
@@ -136,7 +136,7 @@ export class StateRows implements StateStorage {
     return found;
   }
 
-  /** Gives what these rows were before. Nobody writes to the bytes of a row, so they are kept as they come. */
+  /** Returns the replaced rows. Row bytes are never mutated, so they are not copied. */
   #apply(rows: RowChanges): RowChange[] {
     const replaced: RowChange[] = [];
     for (const { key, value } of rows) {
@@ -161,7 +161,7 @@ export interface OpenedState {
 
 interface SnapshotFile {
   readonly bytes: Uint8Array;
-  /** The last that it includes. */
+  /** The last included index. */
   readonly index: number;
 }
 
@@ -190,7 +190,7 @@ export class StateDisk implements Surface {
     for (const rows of this.#generations.values()) rows.cutPower(() => this.#disk.random.chance(0.7));
   }
 
-  /** Of a disk whose process has ended with its power. Gives what puts it back. */
+  /** Copies the states and snapshots after a power cut, and returns a function that restores them. */
   takeImage(): () => void {
     const [generations, current] = [
       [...this.#generations].map(([at, rows]) => [at, rows.copy()] as const),
@@ -205,13 +205,13 @@ export class StateDisk implements Surface {
     };
   }
 
-  /** As it is applied there. */
+  /** The applied configuration. */
   get configuration(): Configuration {
     const rows = this.#generations.get(this.#current);
     return rows === undefined ? emptyConfiguration : configurationIn(rows);
   }
 
-  /** The valid generation when it is a true prefix, else one made from the newest snapshot, or an empty one. */
+  /** Opens the current generation if it is a valid prefix; else restores the newest snapshot, or starts empty. */
   async open(): Promise<OpenedState> {
     const current = this.#generations.get(this.#current);
     if (current !== undefined) {
@@ -226,7 +226,7 @@ export class StateDisk implements Surface {
       if (current.get(metaKey) !== written) this.#world.coverage.sometimes("a pending batch was redone");
       if (verification.kind === "prefix") {
         const { appliedIndex } = verification.meta;
-        this.#world.check(appliedIndex >= current.shownIndex, "What is applied outlives its process", () => {
+        this.#world.check(appliedIndex >= current.shownIndex, "Applied entries survive a restart", () => {
           return `${this.#disk.node} had applied entry ${current.shownIndex}, and opens its state at ${appliedIndex}`;
         });
         return openedState(this.#current, current);
@@ -247,7 +247,7 @@ export class StateDisk implements Surface {
     return rows;
   }
 
-  /** The bytes of a snapshot of the rows as they are now. */
+  /** Encodes a snapshot of the current rows. */
   imageOf(rows: StateRows): { readonly metadata: SnapshotMetadata; readonly bytes: Uint8Array } {
     const meta = metaOf(rows);
     const metadata: SnapshotMetadata = {
@@ -303,7 +303,7 @@ export class StateDisk implements Surface {
     return { offset: incoming.bytes, accepted: true };
   }
 
-  /** The next generation, already the valid one. */
+  /** Builds the next generation from a snapshot, and makes it current. */
   build(snapshot: SnapshotMetadata): OpenedState {
     const id = idOf(snapshot);
     const file = this.#received.get(id) ?? this.#files.get(id);

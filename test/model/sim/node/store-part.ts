@@ -1,6 +1,6 @@
 /**
  * @module
- * The store actor of a simulated process: production's turn and state machine, over simulated generations.
+ * The store actor of a simulated process: the production step function and state machine on simulated generations.
  */
 
 import type { RaftToStore, StoreToRaft } from "../../../../src/actors/protocol/raft-store.ts";
@@ -24,11 +24,11 @@ import type { OpenedState, StateDisk, StateRows } from "./state-disk.ts";
 const historyAgeMax = 3_600_000;
 const historyRevisionsMin = 20;
 const trimRowsMax = 4;
-/** Of the writes, those after which LevelDB has moved all to tables. */
+/** The fraction of writes after which LevelDB flushes its memtable. */
 const flushShare = 0.02;
 /** See `slowStateUs`. */
 const slowNode = "n2";
-/** What making a state from a snapshot takes, from and to. */
+/** The minimum and maximum time to build a state from a snapshot. */
 const buildUs = [50, 300_000] as const;
 
 export interface StorePartOptions {
@@ -96,7 +96,7 @@ export class StorePart {
   }
 
   #turn(inputs: readonly StoreInput[]): void {
-    if (this.#state === null) throw new Error("the state is open before it is asked");
+    if (this.#state === null) throw new Error("the state is opened before it is used");
     const effects = turn(this.#state, inputs);
     carryOut(effects, this.#hands);
     if (effects.applied === null) return;
@@ -178,7 +178,7 @@ export class StorePart {
     }
   }
 
-  /** A large state takes long: meanwhile the node goes on, or crashes. */
+  /** Building a large state takes long. Meanwhile the node keeps running, or crashes. */
   #build(snapshot: SnapshotMetadata): void {
     const { states, life, world, onInstalled } = this.#options;
     world.schedule.after(this.#random.logUniform(...buildUs), () => {
@@ -215,7 +215,7 @@ export class StorePart {
     });
   }
 
-  /** Once the disk has done it; what it gives is an input of a later turn. */
+  /** Calls `finish` when the disk operation completes. Its result is an input to a later step. */
   #later(use: DiskUse, finish: () => StoreInput): void {
     const { disk, fail } = this.#options;
     disk.run(
@@ -235,7 +235,7 @@ export class StorePart {
 
   /** The generation that is written to. */
   current(): StateRows {
-    if (this.#rows === null) throw new Error("the state is open before it is asked");
+    if (this.#rows === null) throw new Error("the state is opened before it is used");
     return this.#rows;
   }
 }
@@ -244,7 +244,7 @@ function generationOf({ generation, rows, meta, configuration }: OpenedState): G
   return { generation, path: `generation ${generation}`, reader: rows, meta, configuration };
 }
 
-/** How many leases these commands of a store are to end. */
+/** The number of leases that these commands expire. */
 function endedBy(commands: readonly Uint8Array[]): number {
   return commands.reduce((sum, command) => {
     const { operation } = decodeCommand(command);

@@ -1,6 +1,6 @@
 /**
  * @module
- * What a simulated node remembers of the others, on its disk: replaced whole, or not at all.
+ * A simulated node's peer records on its disk, replaced atomically.
  */
 
 import type { WitnessRecord } from "../../../../src/raft/rollback/record.ts";
@@ -9,7 +9,7 @@ import type { SimulatedDisk } from "./disk.ts";
 
 export class WitnessDisk implements WitnessStorage {
   readonly #disk: SimulatedDisk;
-  /** What is there whatever happens. */
+  /** The durable contents. */
   record: WitnessRecord | null = null;
 
   constructor(disk: SimulatedDisk) {

@@ -1,13 +1,12 @@
 /**
  * @module
- * What the watch over Raft keeps of a core from before its turn.
+ * The fields of a core that the Raft checker saves before each step.
  */
 
 import { lastTermOf } from "../../../../src/raft/log/term-runs.ts";
 import type { RaftState } from "../../../../src/raft/state.ts";
 import type { Configuration, EntryId } from "../../../../src/raft/types.ts";
 
-/** Of a core before its turn. */
 export interface Before {
   readonly role: RaftState["role"];
   readonly term: number;
@@ -20,7 +19,7 @@ export interface Before {
   readonly transferee: string | null;
 }
 
-/** A core that has just begun, before its first turn. */
+/** The values for a core that has just started, before its first step. */
 export function bootOf(core: RaftState): Before {
   const { log } = core;
   return {

@@ -1,8 +1,7 @@
 /**
  * @module
- * What clients were told, held against what was committed: every answer names the revision at which it was true, so
- * an order that explains all of them is known, and only has to be checked against real time. That is
- * linearizability with its witness.
+ * Checks the responses to clients against the committed log. Every response carries the revision at which it was true,
+ * so the linearization order is known, and only has to be checked against real time.
  */
 
 import type { IngressRequest, Outcome } from "../../../../src/actors/ingress/request.ts";
@@ -16,20 +15,20 @@ import type { Ledger } from "./ledger.ts";
 import { type Executed, nameOf } from "./model.ts";
 import { isSame, toldOf } from "./same.ts";
 
-/** A request that somebody waits for. */
+/** A request that awaits its response. */
 export interface Asked {
   readonly request: IngressRequest;
-  /** What a read is to read; null when it only waits for the state. */
+  /** The key to read; null if the request only waits for the state. */
   readonly key: Uint8Array | null;
-  /** The node that was asked, and what its commands are told by. */
+  /** The node that received the request. `origin` identifies that node's commands. */
   readonly node: string;
   readonly origin: number;
-  /** The highest revision that anybody had been answered with when this was asked, with its idempotency key for the first time. */
+  /** The highest revision acknowledged when the request was sent; with an idempotency key, when it was first sent. */
   readonly floor: number;
-  /** Configurations committed by then. */
+  /** The number of configurations committed by then. */
   readonly configurations: number;
   readonly isLeader: boolean;
-  /** Tokens and cache groups as that node's ingress knows them. */
+  /** The tokens and cache groups that the node's ingress holds. */
   readonly settings: Settings;
 }
 
@@ -43,7 +42,7 @@ export class ClientWatch {
     this.#ledger = ledger;
   }
 
-  /** The highest revision that anybody has been answered with. */
+  /** The highest revision acknowledged to any client. */
   get acknowledged(): number {
     return this.#acknowledged;
   }
@@ -52,9 +51,9 @@ export class ClientWatch {
     this.#acknowledged = Math.max(this.#acknowledged, revision);
   }
 
-  /** `read` is what the node gives for the key in the moment of the answer. */
+  /** `read` returns the node's record for the key at the time of the response. */
   onAnswer(asked: Asked, outcome: Outcome, read: () => KeyRead): void {
-    this.#world.trace.note(`answer ${outcome.kind}`, asked.node, "");
+    this.#world.trace.note(`response ${outcome.kind}`, asked.node, "");
     switch (outcome.kind) {
       case "applied":
         return this.#onApplied(asked, outcome);
@@ -73,12 +72,12 @@ export class ClientWatch {
     const executed = this.#executed(asked, revision, result);
     this.#check(executed !== null, "Outcomes are true", () => {
       const what = request.kind === "write" ? request.operation.kind : request.kind;
-      return `${node} answers a ${what} with ${JSON.stringify(plain(result))} at revision ${revision}, and no command of its own came to that`;
+      return `${node} responds to a ${what} with ${JSON.stringify(plain(result))} at revision ${revision}, but none of its commands had that result`;
     });
     if (result.kind === "settingChanged") this.#checkKnown(asked, executed?.index ?? 0, result.existed);
     const changed = executed?.changed ?? false;
     this.#check(changed ? revision > floor : revision >= floor, "Linearizability", () => {
-      return `${node} answers a write with revision ${revision}, after one with ${floor} had been acknowledged`;
+      return `${node} responds to a write with revision ${revision}, after one with ${floor} had been acknowledged`;
     });
     this.acknowledge(revision);
     this.#cover(result, executed?.repeated ?? false);
@@ -91,21 +90,24 @@ export class ClientWatch {
   #executed({ request, node, origin }: Asked, revision: number, result: Result): Executed | null {
     const { model } = this.#ledger;
     if (request.kind === "write") return model.claim(nameOf(origin, request), revision, result);
-    if (request.kind !== "keepAlive") return this.#fail(`${node} answers a ${request.kind} as a write`);
+    if (request.kind !== "keepAlive") return this.#fail(`${node} responds to a ${request.kind} as a write`);
     const operation = { kind: "leaseKeepAlive", leaseIds: [request.leaseId] } as const;
     return model.find(nameOf(origin, { operation }), revision, result);
   }
 
-  /** Whoever is told that a token is made, or revoked, finds it so at that node. */
+  /** Once a node acknowledges a metadata change, such as a new or revoked token, the change is visible at that node. */
   #checkKnown({ request, node, settings }: Asked, index: number, existed: boolean): void {
     if (request.kind !== "write" || request.operation.kind !== "setting") return;
     const isChanged = existed || request.operation.value !== null;
     this.#check(!isChanged || settings.appliedIndex >= index, "Outcomes are true", () => {
-      return `${node} calls the setting of entry ${index} changed, and knows those of ${settings.appliedIndex}`;
+      return `${node} acknowledges the metadata change of entry ${index}, but its metadata is at ${settings.appliedIndex}`;
     });
   }
 
-  /** An answer 401 or 403 says that nothing is applied. With an idempotency key, only the client knows of other attempts. */
+  /**
+   * A 401 or 403 response means that nothing was applied. With an idempotency key, only the client knows about other
+   * attempts.
+   */
   #onJudged({ principal, idempotency, operation }: Asked["request"] & { kind: "write" }, { kind }: Result): void {
     if (principal === undefined) return;
     const isRefused = kind === "tokenRevoked" || kind === "forbidden";
@@ -132,21 +134,21 @@ export class ClientWatch {
 
   #onRead({ request, key, node, floor, isLeader }: Asked, { revision, record }: KeyRead): void {
     const isRead = request.kind === "read" || request.kind === "leaseRead";
-    if (!isRead || key === null) return this.#fail(`${node} answers a ${request.kind} as a read`);
+    if (!isRead || key === null) return this.#fail(`${node} responds to a ${request.kind} as a read`);
     const { model } = this.#ledger;
     const { coverage } = this.#world;
     const isStale = request.kind === "read" && request.stale;
-    this.#check(revision >= request.minRevision, "Read safety", () => `${node} answers below the revision asked for`);
+    this.#check(revision >= request.minRevision, "Read safety", () => `${node} responds below the requested revision`);
     if (isStale) {
       coverage.sometimes("a stale read was answered");
     } else {
       coverage.sometimes(isLeader ? "a linearizable read was answered" : "a linearizable read on a follower");
       if (request.kind === "leaseRead" && this.#world.swarm.leaseReads) coverage.sometimes("a lease answered a read");
       this.#check(revision >= floor, "Read safety", () => {
-        return `${node} answers a read with revision ${revision}, after ${floor} had been acknowledged`;
+        return `${node} responds to a read with revision ${revision}, after ${floor} had been acknowledged`;
       });
     }
-    this.#check(revision <= model.revision, "Read safety", () => `${node} answers with revision ${revision} to come`);
+    this.#check(revision <= model.revision, "Read safety", () => `${node} responds with future revision ${revision}`);
     const expected = model.at(key, revision);
     const found = toldOf(record ?? null);
     this.#check(isSame(found, expected), "An answer's revision is the one of its value", () => {
@@ -155,7 +157,7 @@ export class ClientWatch {
     if (!isStale) this.acknowledge(revision);
   }
 
-  /** A change of members that is called done has been committed since it was asked for, or held then. */
+  /** An acknowledged membership change was committed after it was requested, or was already in effect then. */
   #onDone({ request, node, configurations }: Asked): void {
     if (request.kind !== "changeMembers") return;
     const { change } = request;
@@ -165,7 +167,7 @@ export class ClientWatch {
     const isDone = since.some(({ configuration }) => {
       return Object.hasOwn(configuration.members, id) === (change.kind === "join");
     });
-    this.#check(isDone, "Outcomes are true", () => `${node} calls a ${change.kind} done that is not committed`);
+    this.#check(isDone, "Outcomes are true", () => `${node} acknowledges a ${change.kind} that is not committed`);
     this.#world.coverage.sometimes(change.kind === "join" ? "a learner was promoted" : "a member was removed");
   }
 
@@ -176,7 +178,7 @@ export class ClientWatch {
     if (code === "LEADERSHIP_LOST") coverage.sometimes("a write was settled by a snapshot");
     const isCertain = errorKinds[code].outcome === "not-applied";
     coverage.sometimes(isCertain ? "a write was refused for certain" : "a write ended unknown");
-    // With an idempotency key, only its client knows of all times that it was sent.
+    // With an idempotency key, only the client knows about all attempts.
     if (isCertain && request.idempotency === undefined) this.#ledger.model.disown(request.operation);
   }
 

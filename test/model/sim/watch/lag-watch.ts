@@ -1,7 +1,7 @@
 /**
  * @module
- * Members that lag: what piles up at them stays within its bound, and they catch up with the log, not by one snapshot after
- * the other.
+ * Checks lagging members: their backlog stays within its limit, and they catch up from the log instead of through
+ * repeated snapshots.
  */
 
 import type { RaftActorEffects } from "../../../../src/actors/raft/input.ts";
@@ -12,16 +12,16 @@ import type { SimulatedProcess } from "../node/process.ts";
 import type { World } from "../world.ts";
 import type { Ledger } from "./ledger.ts";
 
-/** What leaders keep is weighed roughly, as if the entries of a short log were all of one size. */
+/** Leaders only estimate the size of the retained log, as if all entries of a short log had the same size. */
 const roughly = 4;
 
-/** So often may entries from one index on go to a member within that time: connections end, and answers are lost. */
+/** How often the same entries may be sent to a member within `repeatsUs`: connections break, and responses get lost. */
 const repeatsMax = 10;
 const repeatsUs = 100_000;
 
 interface Repeats {
   readonly count: number;
-  /** By that member, before the first of them. */
+  /** The member's rejection count before the first of these sends. */
   readonly rejections: number;
 }
 
@@ -33,18 +33,18 @@ interface SentSnapshot {
 export class LagWatch {
   readonly #world: World;
   readonly #ledger: Ledger;
-  /** Where the log of each process ended at first: its state may have been set back further than others allow. */
+  /** The last index of each process at startup. Its state may have restarted further behind than the limit allows. */
   readonly #begunWith = new Map<SimulatedProcess, number>();
-  /** Bytes that each process held and could not apply yet, when it was last within its bound. */
+  /** The bytes that each process held but could not apply yet, when it was last within its limit. */
   readonly #uncommitted = new Map<SimulatedProcess, number>();
-  /** What each process took its log to weigh at first: the size of its files, with all that they hold besides entries. */
+  /** Each process's estimate of its log size at startup: the file sizes, including overhead. */
   readonly #bytesAtStart = new Map<SimulatedProcess, number>();
   /** The last term in which each process led. */
   readonly #ledTerm = new Map<SimulatedProcess, number>();
-  /** The last one that each leader sent to each member. */
+  /** The last snapshot that each leader sent to each member. */
   readonly #sent = new Map<SimulatedProcess, Map<string, SentSnapshot>>();
 
-  /** How often each leader has sent entries since then, by member and first index. */
+  /** How often each leader has sent entries since `sinceUs`, by member and first index. */
   readonly #appends = new Map<SimulatedProcess, { readonly sinceUs: number; readonly counts: Map<string, Repeats> }>();
 
   constructor(world: World, ledger: Ledger) {
@@ -61,9 +61,9 @@ export class LagWatch {
   }
 
   /**
-   * What a member has, or does not take, is not sent again and again. Where the network drops or reorders single frames,
-   * each rejection allows two more: the leader probes, and then goes on, from what was acknowledged. That stands still while
-   * the member's state lags.
+   * Entries that a member has, or does not accept, are not resent endlessly. If the network drops or reorders frames,
+   * each rejection allows two more sends: the leader probes, then resumes from the acknowledged index. That index does
+   * not advance while the member's state lags.
    */
   #checkAppends(process: SimulatedProcess, { toPeers }: RaftActorEffects): void {
     const { now, swarm } = this.#world;
@@ -92,9 +92,9 @@ export class LagWatch {
   }
 
   /**
-   * Of a follower: more than the bound comes only with what was on its way, or in its log and not committed yet. Entries of
-   * earlier terms do not count. All of them are committed at once, with the first of the present one.
-   * Nor do those that it appended as the leader of this term: a leader's bound is `uncommittedBytesMax`.
+   * A follower exceeds its limit only by entries that were in flight, or in its log but uncommitted. Entries of earlier
+   * terms do not count: they all commit at once, with the first entry of the current term. Nor do entries that it
+   * appended as leader of this term, for which the limit is `uncommittedBytesMax`.
    */
   #checkUnapplied(process: SimulatedProcess, { currentTerm, log, options }: RaftState): void {
     const begunWith = this.#begunWith.get(process) ?? log.lastIndex;
@@ -114,8 +114,9 @@ export class LagWatch {
   }
 
   /**
-   * A member may crash with a snapshot installed and not acknowledged. Its leader takes the transfer for a failed one then, and
-   * cannot know for whom to keep the log. Nor can it if it counts a member anew, and an old answer of that one is replayed.
+   * A member may crash after installing a snapshot but before acknowledging it. The leader then treats the transfer as
+   * failed, and retains no log for it. The same happens if the leader resets the member's progress and an old response
+   * is replayed.
    */
   #forgetFailed(process: SimulatedProcess, { progress }: RaftState): void {
     const sent = this.#sent.get(process);
@@ -133,9 +134,11 @@ export class LagWatch {
     for (const member of sent?.keys() ?? []) if (!progress.some(({ id }) => id === member)) sent?.delete(member);
   }
 
-  /** Who has got a snapshot goes on with the log, as far as that is kept for it. */
+  /**
+   * A member that has received a snapshot continues from the log, within the limit of what the leader retains for it.
+   */
   #checkSnapshots(process: SimulatedProcess, core: RaftState, { sendSnapshots }: RaftActorEffects): void {
-    // Where room is scarce, nothing is kept.
+    // No log is retained when disk space is low.
     if (core.room !== "ample") this.#sent.delete(process);
     this.#forgetFailed(process, core);
     this.#forgetRemoved(process, core);

@@ -1,7 +1,7 @@
 /**
  * @module
- * What is true of the whole cluster, though no node knows it: every entry that was ever in a log, which of them are
- * committed, who led which term, and the configurations that followed each other.
+ * The global truth that no single node knows: every entry ever appended, which entries are committed, the leader of
+ * each term, and the sequence of configurations.
  */
 
 import { entryBytes, type RaftLog } from "../../../../src/raft/log/log.ts";
@@ -14,7 +14,7 @@ import { Model } from "./model.ts";
 interface KnownEntry {
   readonly entry: Entry;
   readonly previousTerm: number;
-  /** When it was first seen in a log: its leader's. */
+  /** When the entry first appeared in a log, which is its leader's. */
   readonly appendedUs: number;
 }
 
@@ -27,14 +27,14 @@ interface CommittedEntry {
 export class Ledger {
   readonly model: Model;
   readonly #world: World;
-  /** By index, then one a term. */
+  /** By index, with one entry per term. */
   readonly #entries: KnownEntry[][] = [];
   /** By index; nothing at 0. */
   readonly #committed: CommittedEntry[] = [{ term: 0, committedIn: 0 }];
   readonly #leaders = new Map<number, string>();
-  /** Of all entries that were ever in a log. */
+  /** The size of the largest entry ever appended. */
   largestEntryBytes = 0;
-  /** Each with the index from which it counts. */
+  /** Each with the index from which it applies. */
   readonly configurations: { readonly index: number; readonly configuration: Configuration }[] = [
     { index: 0, configuration: emptyConfiguration },
   ];
@@ -52,7 +52,7 @@ export class Ledger {
     return this.configurations.at(-1)?.configuration ?? emptyConfiguration;
   }
 
-  /** How many terms had a leader. */
+  /** The number of terms that had a leader. */
   get elections(): number {
     return this.#leaders.size;
   }
@@ -65,7 +65,7 @@ export class Ledger {
     this.#leaders.set(term, node);
   }
 
-  /** Leader Completeness (§5.4): what was committed in earlier terms is in the log of whoever leads `term`. */
+  /** Leader Completeness (§5.4): the leader of `term` holds every entry committed in earlier terms. */
   checkLeaderLog(node: string, term: number, log: RaftLog): void {
     let index = this.commitIndex;
     while (index > 0 && (this.#committed[index]?.committedIn ?? 0) >= term) index -= 1;
@@ -76,7 +76,9 @@ export class Ledger {
     });
   }
 
-  /** Log Matching (§5.3): the same index and term, the same entry, after an entry of the same term. */
+  /**
+   * Log Matching (§5.3): entries with the same index and term are identical, and their predecessors have the same term.
+   */
   noteEntry(node: string, entry: Entry, previousTerm: number): void {
     const sameIndex = (this.#entries[entry.index] ??= []);
     const known = sameIndex.find((one) => one.entry.term === entry.term);
@@ -94,7 +96,7 @@ export class Ledger {
     );
   }
 
-  /** State Machine Safety (§5.4.3), and what a commit adds to what everybody must agree on. */
+  /** Records newly committed entries, and checks State Machine Safety (§5.4.3). */
   noteCommit(node: string, log: RaftLog, currentTerm: number): void {
     const { commitIndex } = log;
     while (this.commitIndex < commitIndex) this.#commitNext(node, log, currentTerm);
@@ -105,7 +107,7 @@ export class Ledger {
     });
   }
 
-  /** Of the committed entries in (from, to]. */
+  /** The size of the committed entries in (from, to]. */
   bytesBetween(from: number, to: number): number {
     let bytes = 0;
     for (let index = from + 1; index <= to; index += 1) {
@@ -164,7 +166,10 @@ function described(entry: Entry): string {
   return `${what} of ${entry.time} ms`;
 }
 
-/** Of two configurations that follow each other (dissertation §4.1, §4.3). One id with two incarnations is two servers. */
+/**
+ * Whether the quorums of two consecutive configurations overlap (dissertation §4.1, §4.3). One id with two incarnations
+ * counts as two servers.
+ */
 function doQuorumsOverlap(one: Configuration, other: Configuration): boolean {
   const [before, after] = [serversOf(one), serversOf(other)];
   if (before.voters.length === 0) return after.voters.length === 1;

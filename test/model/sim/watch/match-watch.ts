@@ -1,6 +1,6 @@
 /**
  * @module
- * What leaders know of their members' logs.
+ * Checks the `matchIndex` that leaders hold for their members.
  */
 
 import type { Progress } from "../../../../src/raft/replication/progress.ts";
@@ -8,7 +8,7 @@ import type { RaftState } from "../../../../src/raft/state.ts";
 import type { Machine, SimulatedProcess } from "../node/process.ts";
 import type { World } from "../world.ts";
 
-/** Of one member; `start` is the one for which the leader last counted anew. */
+/** One member's match. `start` is the member's start number when the leader last reset its progress. */
 interface Match {
   readonly matchIndex: number;
   readonly start: number;
@@ -17,7 +17,7 @@ interface Match {
 export class MatchWatch {
   readonly #world: World;
   readonly #machines: ReadonlyMap<string, Machine>;
-  /** How far each member was known to be in one term, by leader. */
+  /** The matches of one term, by leader. */
   readonly #knownTo = new Map<SimulatedProcess, { readonly term: number; readonly known: Map<string, Match> }>();
 
   constructor(world: World, machines: ReadonlyMap<string, Machine>) {
@@ -26,8 +26,8 @@ export class MatchWatch {
   }
 
   /**
-   * What a leader knows of a member's log never goes back within its term (Figure 2, matchIndex). It counts anew once for
-   * each start of the member, and may hear in the same turn how far that has come.
+   * `matchIndex` never decreases within a term (Figure 2). The leader resets it once per restart of the member, and may
+   * receive the member's new position in the same step.
    */
   check(process: SimulatedProcess, core: RaftState): void {
     const { id } = process;
@@ -60,7 +60,7 @@ export class MatchWatch {
     for (const member of known.keys()) if (!core.progress.some((one) => nameOf(one) === member)) known.delete(member);
   }
 
-  /** Not those that a member has replaced under the same name: each counts its own starts. */
+  /** Excludes machines that the member has replaced under the same id, because each counts its own starts. */
   #machinesOf({ id, incarnation }: Progress): Machine[] {
     return [...this.#machines.values()].filter(
       ({ identity }) => identity.nodeId === id && (incarnation === "" || identity.incarnation === incarnation),

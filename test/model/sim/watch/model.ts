@@ -1,7 +1,7 @@
 /**
  * @module
- * What the committed commands make of a store: the naive model of the state machine, fed with the log, and beside it
- * what each command came to. Every answer of every node is held against it.
+ * Feeds the committed log into the naive model of the state machine, and records the outcome of each command. Every
+ * response of every node is checked against it.
  */
 
 import { decode } from "../../../../src/base/cbor/codec.ts";
@@ -26,31 +26,31 @@ import { putsOf } from "./puts.ts";
 import { isSame } from "./same.ts";
 import { judgeToken } from "./token-judge.ts";
 
-/** What one command in the log came to. */
+/** The outcome of one command in the log. */
 export interface Executed {
-  /** Place of the entry that did it. */
+  /** The index of the entry that executed it. */
   readonly index: number;
   /** In plain values. */
   readonly result: Readonly<Record<string, unknown>>;
-  /** The store's after it, the first time it was executed. */
+  /** The store's revision after its first execution. */
   readonly revision: number;
-  /** Whether it took that revision. */
+  /** Whether it created that revision. */
   readonly changed: boolean;
-  /** Whether its idempotency key was known already: then it was answered, and not executed. */
+  /** Whether its idempotency key was already known, so that it got the saved result and was not executed. */
   readonly repeated: boolean;
 }
 
-/** An idempotency key that the state remembers from `index` on. */
+/** An idempotency record that the state holds from `index` on. */
 export interface RememberedKey {
   readonly index: number;
   readonly idempotency: NonNullable<Command["idempotency"]>;
   readonly executed: Executed;
 }
 
-/** Milliseconds that turns and timers of a simulated process may be early or late. */
+/** The milliseconds by which steps and timers of a simulated process may be early or late. */
 const slackMs = 2;
 const withoutLeases = { records: new Map(), leases: new Map(), owners: new Map() };
-/** Remembered results may lack those of their operations when these are larger: less than production's bound. */
+/** A saved result above this size may lack its operations' results. Lower than the production limit. */
 const wholeResultBytes = 2000;
 
 export class Model {
@@ -60,13 +60,13 @@ export class Model {
   readonly #revisions: number[] = [0];
   #last = { time: 0, appendedUs: 0 };
   readonly #sequences = new Set<string>();
-  /** Not claimed yet, by what names the command of one process. */
+  /** Outcomes not yet matched to a response, by `nameOf` their command. */
   readonly #executed = new Map<string, Executed[]>();
   readonly #remembered = new Map<string, RememberedKey>();
-  /** When the leader appended the first entry of the present term, and the last renewal of each lease. */
+  /** When the leader appended the first entry of the current term, and the last renewal of each lease. */
   #termBeganUs = 0;
   readonly #renewedUs = new Map<number, { readonly renewal: number; readonly us: number }>();
-  /** Values whose writers were told that they are not applied. */
+  /** Values whose writes were reported as not applied. */
   readonly #disowned = new Set<string>();
   readonly #values = new Set<string>();
   #changesSeen = 0;
@@ -90,7 +90,7 @@ export class Model {
     return this.#machine.compactedRevision;
   }
 
-  /** Cluster time at which the present term began. */
+  /** The cluster time at which the current term started. */
   get termStartTime(): number {
     return this.#machine.termStartTime;
   }
@@ -99,22 +99,22 @@ export class Model {
     return this.#machine.leases;
   }
 
-  /** Of all commands, in order. */
+  /** The changes of all commands, in order. */
   get changes(): readonly ModelChange[] {
     return this.#machine.changes;
   }
 
-  /** Those with a key. */
+  /** The idempotency records, without those of write sessions. */
   get remembered(): readonly RememberedKey[] {
     return [...this.#remembered.values()].filter(({ idempotency }) => idempotency.place === undefined);
   }
 
-  /** What is remembered after the last entry. */
+  /** The write sessions after the last entry. */
   get writeSessions(): WriteSessionModel["sessions"] {
     return this.#machine.writeSessions.sessions;
   }
 
-  /** After the last entry. */
+  /** The metadata after the last entry. */
   get settings(): ReadonlyMap<string, ModelSetting> {
     return this.#machine.settings;
   }
@@ -123,12 +123,12 @@ export class Model {
     return this.#revisions[index];
   }
 
-  /** All that was there at a revision. */
+  /** All records at a revision. */
   stateAt(revision: number): ReadonlyMap<string, ModelRecord> {
     return this.#machine.states[revision] ?? new Map<string, ModelRecord>();
   }
 
-  /** What a transaction that only reads is answered at a revision. */
+  /** The result of a read-only transaction at a revision. */
   looked(transaction: Transaction, revision: number): object {
     return this.#machine.looked(transaction, revision);
   }
@@ -137,7 +137,7 @@ export class Model {
     return this.stateAt(revision).get(words(key)) ?? null;
   }
 
-  /** `appendedUs`: when its leader made it. */
+  /** `appendedUs` is when the leader appended the entry. */
   apply(entry: Entry, appendedUs: number): void {
     this.#checkTime(entry, appendedUs);
     const { kind, term, time } = entry;
@@ -156,7 +156,7 @@ export class Model {
     return refusal;
   }
 
-  /** From level 5 on, the leases that a command with a token has granted belong to its write prefixes. */
+  /** From cluster version 5 on, a lease granted with a token belongs to that token's write prefixes. */
   #noteOwners({ principal }: Command, before: ReadonlyMap<number, ModelLease>): void {
     if (principal === undefined || this.#level < 5) return;
     const document = this.settings.get(`tokens ${words(principal.token)}`)?.value ?? "";
@@ -165,23 +165,23 @@ export class Model {
     for (const leaseId of this.leases.keys()) if (!before.has(leaseId)) this.#owners.set(leaseId, rights.write);
   }
 
-  /** What a command of that process came to which is answered so; each answers one request. */
+  /** Finds and removes the outcome that matches a response. Each outcome serves one request. */
   claim(name: string, revision: number, result: Result): Executed | null {
     const executed = this.#executed.get(name) ?? [];
     const at = executed.findIndex((each) => each.revision === revision && isAnswer(each, result));
     return executed.splice(at, at === -1 ? 0 : 1)[0] ?? null;
   }
 
-  /** The same of one that may answer several requests. */
+  /** Like `claim`, for an outcome that may serve several requests. */
   find(name: string, revision: number, result: Result): Executed | null {
     return this.#executed.get(name)?.find((each) => each.revision === revision && isAnswer(each, result)) ?? null;
   }
 
-  /** The writer was told that this is in no log and never will be. */
+  /** Records that the write was reported as not applied: it must never be committed. */
   disown(operation: Operation): void {
     for (const value of putsOf(operation).map(words)) {
       this.#disowned.add(value);
-      this.#world.check(!this.#values.has(value), "Outcomes are true", () => `${value} is applied, and was disowned`);
+      this.#world.check(!this.#values.has(value), "Outcomes are true", () => `${value} was applied, then reported as not applied`);
     }
   }
 
@@ -191,7 +191,8 @@ export class Model {
     this.#world.check(time >= before.time, "Cluster time never goes back", () => {
       return `entry ${index} is of ${time} ms, the one before of ${before.time} ms`;
     });
-    // An entry may be made just before a tick is counted that waited while its thread stood still; the next one follows at once.
+    // An entry may be appended just before a tick that was delayed by a stalled thread; the next tick then follows at
+    // once.
     const passedMs = this.#ticked(appendedUs - before.appendedUs) + 2 * tickMs;
     this.#world.check(time - before.time <= passedMs, "Cluster time never runs faster than ticks", () => {
       return `entry ${index} is ${time - before.time} ms after the one before, and ${passedMs} ms have been ticked`;
@@ -199,7 +200,7 @@ export class Model {
     this.#last = { time, appendedUs };
   }
 
-  /** Milliseconds that the quickest clock ticks meanwhile. */
+  /** The milliseconds that the fastest clock counts in this time. */
   #ticked(us: number): number {
     return (us / 1000 + slackMs) * (1 + (this.#world.swarm.faults.get("drift") ?? 0));
   }
@@ -207,7 +208,7 @@ export class Model {
   #execute({ term, time }: Entry, command: Command, appendedUs: number): void {
     const { origin, sequence, idempotency, operation } = command;
     const name = `${origin}/${sequence}`;
-    // What a store proposes by itself may be there twice: it is of no consequence then. So may what has a key.
+    // Commands that a store proposes itself may appear twice without harm. So may commands with an idempotency key.
     const isNew = origin === 0 || idempotency !== undefined || !this.#sequences.has(name);
     this.#world.check(isNew, "Exactly once", () => `command ${name} is in the log twice`);
     this.#sequences.add(name);
@@ -241,7 +242,7 @@ export class Model {
     this.#noteValues();
   }
 
-  /** No lease ends before its time has passed on every clock that the cluster may have. */
+  /** No lease expires before its TTL has passed on the fastest possible clock. */
   #checkExpiry(leaseId: number, before: ReadonlyMap<number, ModelLease>, appendedUs: number): void {
     const { coverage } = this.#world;
     const lease = before.get(leaseId);
@@ -255,27 +256,27 @@ export class Model {
     });
   }
 
-  /** No client gives a value twice. */
+  /** Clients never write the same value twice. */
   #noteValues(): void {
     for (const { record } of this.changes.slice(this.#changesSeen)) {
       if (record === null) continue;
       const { value } = record;
       this.#world.check(!this.#values.has(value), "Exactly once", () => `${value} is put twice`);
-      this.#world.check(!this.#disowned.has(value), "Outcomes are true", () => `${value} was disowned, and is applied`);
+      this.#world.check(!this.#disowned.has(value), "Outcomes are true", () => `${value} was reported as not applied, then applied`);
       this.#values.add(value);
     }
     this.#changesSeen = this.changes.length;
   }
 }
 
-/** What a command under a name is refused with although another may have been executed: nothing is remembered of it. */
+/** Rejections of an idempotent command that save no result, and can occur although another attempt was executed. */
 const refusalsByName: readonly unknown[] = ["idempotencyMismatch", "sessionForgotten", "tokenRevoked", "forbidden"];
 
 function writeNameOf({ key, place }: Idempotency): string {
   return place === undefined ? words(key) : `${words(key)} ${place.number}`;
 }
 
-/** Tells a command of one process from all others that do something else. */
+/** A string that distinguishes a process's command from all commands with other contents or origins. */
 export function nameOf(
   origin: number,
   { operation, idempotency, principal }: Pick<Command, "operation" | "idempotency" | "principal">,
@@ -285,7 +286,7 @@ export function nameOf(
   return words(encodeCommand({ origin, sequence: 1, ...command }));
 }
 
-/** What each of those is told who share the command: everybody but of keep-alives without a token is alone with it. */
+/** The outcome for each request that shares the command. Only keep-alives without a token share one. */
 function sharesOf(command: Command, executed: Executed): { readonly name: string; readonly executed: Executed }[] {
   const { origin, operation, principal } = command;
   if (operation.kind !== "leaseKeepAlive" || principal !== undefined)
@@ -297,7 +298,7 @@ function sharesOf(command: Command, executed: Executed): { readonly name: string
   });
 }
 
-/** Whether a client, or a state, that says `result` says what the command came to. */
+/** Whether `result`, from a response or a state, matches the command's outcome. */
 export function isAnswer(
   { result: expected, repeated }: Pick<Executed, "result" | "repeated">,
   result: Result,

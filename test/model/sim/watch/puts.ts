@@ -1,6 +1,6 @@
 /**
  * @module
- * The values that an operation may put: each is given once in a run, so that a value tells its write.
+ * The values that an operation may put. Values are unique within a run, so each identifies its write.
  */
 
 import type { Operation } from "../../../../src/kv/command.ts";

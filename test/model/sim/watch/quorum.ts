@@ -1,6 +1,7 @@
 /**
  * @module
- * Quorums and the order of logs, written down a second time: the core is not held against its own counting (§5.4.1, §6).
+ * An independent implementation of quorums and log comparison, so that the core is not checked against its own code
+ * (§5.4.1, §6).
  */
 
 import type { Configuration, EntryId } from "../../../../src/raft/types.ts";

@@ -1,6 +1,6 @@
 /**
  * @module
- * The invariants of the paper and of durability, after every turn of every raft actor (Figure 3;
+ * Checks the invariants of the paper and of durability after every step of every raft actor (Figure 3;
  * docs/architecture/reads-and-writes.md, "The order of pointers").
  */
 
@@ -22,7 +22,7 @@ import type { Ledger } from "./ledger.ts";
 import { MatchWatch } from "./match-watch.ts";
 import { isBehind, isQuorum } from "./quorum.ts";
 
-/** What only the leader of a term sends. */
+/** The messages that only the leader of a term sends. */
 const leadersKinds: readonly string[] = ["appendEntriesRequest", "heartbeatRequest", "installSnapshotRequest"];
 
 export class RaftWatch {
@@ -32,15 +32,15 @@ export class RaftWatch {
   #before: Before | null = null;
   readonly #matches: MatchWatch;
   readonly #lags: LagWatch;
-  /** The log of each candidate as its request told, by node and term; null where two machines asked under one id. */
+  /** Each candidate's last entry, by node and term; null if two machines campaigned under one id. */
   readonly #candidates = new Map<string, (EntryId & { readonly machine: string }) | null>();
-  /** Whom each node has given its vote, by node and term. */
+  /** The vote of each node, by node and term. */
   readonly #votes = new Map<string, string>();
-  /** Who was asked for its vote by whom in which term. */
+  /** The vote requests received, as `voter/candidate/term`. */
   readonly #asked = new Set<string>();
   /** The newest term in which each node knew a leader, by process. */
   readonly #ledIn = new Map<SimulatedProcess, number>();
-  /** Of the leaders that this turn's inputs come from, the newest; 0: none. */
+  /** The highest term of a leader's message among this step's inputs; 0 if there is none. */
   #leaderTermHeard = 0;
 
   constructor(world: World, ledger: Ledger, machines: ReadonlyMap<string, Machine>) {
@@ -84,7 +84,7 @@ export class RaftWatch {
     if (core === null) return;
     if (this.#before === null) this.#checkOpened(process);
     const before = this.#before ?? bootOf(core);
-    // A leader that was heard may be forgotten again within the turn, when its connection is reset.
+    // A connection reset may clear the leader again within the same step.
     const knewLeader = core.leaderId !== null || this.#leaderTermHeard === core.currentTerm;
     if (knewLeader) this.#ledIn.set(process, core.currentTerm);
     this.#trace(process, core, before);
@@ -160,7 +160,7 @@ export class RaftWatch {
     );
   }
 
-  /** New entries are noted; a leader's log only grows (Leader Append-Only). */
+  /** Records new entries, and checks that a leader's log only grows (Leader Append-Only). */
   #checkAppends({ id }: SimulatedProcess, core: RaftState, before: Before, effects: RaftActorEffects): void {
     const { log } = core;
     for (const append of effects.toLog) {
@@ -180,7 +180,7 @@ export class RaftWatch {
     }
   }
 
-  /** One change at a time: none is appended before the one before it is applied. */
+  /** One change at a time: none is appended before the previous one is applied. */
   #checkChange(id: string, core: RaftState, changeIndex: number): void {
     const { log } = core;
     const committedTerm = termAt(log, log.commitIndex);
@@ -189,15 +189,15 @@ export class RaftWatch {
     });
     for (let index = log.appliedIndex + 1; index < changeIndex; index += 1) {
       const entry = log.tail[index - log.tailBase];
-      this.#check(entry?.kind !== "configuration", "One change of members at a time", () => {
+      this.#check(entry?.kind !== "configuration", "One membership change at a time", () => {
         return `${id} appends a change at ${changeIndex}, and that at ${index} is not applied`;
       });
     }
   }
 
-  /** A core begins only on a log that verifies. */
+  /** A core starts only on a log that verifies. */
   #checkOpened({ id, machine }: SimulatedProcess): void {
-    this.#check(!machine.log.isDamaged, "Damage is noticed", () => `${id} begins with a log that has changed at rest`);
+    this.#check(!machine.log.isDamaged, "Damage is detected", () => `${id} starts with a corrupted log`);
   }
 
   #onElected({ id, machine }: SimulatedProcess, core: RaftState, before: Before): void {
@@ -234,14 +234,14 @@ export class RaftWatch {
     this.#ledger.noteCommit(id, log, currentTerm);
   }
 
-  /** One's own vote is told nobody, unless there are others to be asked. */
+  /** A node's vote for itself appears in no message if it is the only voter, so check its disk too. */
   #hasVotedFor(voter: string, term: number, { id, nodeId, log }: Machine): boolean {
     if (this.#votes.get(`${voter}/${term}`) === nodeId) return true;
     const held = voter === id ? log.durable.hardState : null;
     return held?.currentTerm === term && held.votedFor === nodeId;
   }
 
-  /** Only the machine whose data directory a configuration names counts for the member there. */
+  /** A machine counts for a member only if the configuration lists its incarnation. */
   #areQuorum(configuration: Configuration, machines: readonly string[]): boolean {
     const counted: string[] = [];
     for (const name of machines) {
@@ -251,11 +251,11 @@ export class RaftWatch {
     return isQuorum(configuration, counted);
   }
 
-  /** Is the entry on that node's disk, whatever happens? */
+  /** Whether the entry is durable on that node's disk. */
   #holds(nodeId: string, index: number, term: number): boolean {
     const log = this.#machines.get(nodeId)?.log;
     if (log === undefined) return false;
-    // What a disk has held counts on: until it holds that again, its node votes for nobody who lacks it.
+    // Entries lost in a rollback still count: until it has them again, the node votes for no log without them.
     const kept = log.forgotten === null ? [log.durable] : [log.durable, log.forgotten];
     return kept.some((contents) => contents.startIndex > index || contents.termAt(index) === term);
   }
@@ -278,7 +278,7 @@ export class RaftWatch {
 
   #checkBounds({ id }: SimulatedProcess, core: RaftState): void {
     const { options, applying, uncommittedBytes, log } = core;
-    // What is read back from disk comes an append at a time, counted without what the core adds an entry.
+    // Entries are read back from disk one append at a time, counted without the core's per-entry overhead.
     const atOnce = 4 * options.appendBytesMax + 2 * this.#ledger.largestEntryBytes + 5_000;
     this.#check(applying.bytes <= options.applyingBytesMax + atOnce, "Bounds are kept", () => {
       return `${id} has handed ${applying.bytes} bytes to its state`;
@@ -292,12 +292,12 @@ export class RaftWatch {
     }
     for (const { id: member, inflights } of core.progress) {
       this.#check(inflightMessages(inflights) <= options.inflightMessagesMax, "Bounds are kept", () => {
-        return `${id} has ${inflightMessages(inflights)} appends under way to ${member}`;
+        return `${id} has ${inflightMessages(inflights)} appends in flight to ${member}`;
       });
     }
   }
 
-  /** What leaves rests on what the disk already holds. */
+  /** An outgoing message may depend only on durable state. */
   #checkMessage({ id, machine }: SimulatedProcess, core: RaftState, message: Message): void {
     const isOfCampaign = message.kind === "preVoteRequest" || message.kind === "preVoteResponse";
     if (message.kind === "preVoteResponse" && !message.voteGranted) {
@@ -335,7 +335,7 @@ export class RaftWatch {
     });
     const name = `${id}/${term}`;
     const given = this.#votes.get(name);
-    // A vote for itself that a disk has forgotten elects nobody: who asked for others' is gone, and did not get them.
+    // A self-vote lost in a rollback is harmless: the process that campaigned is gone, and did not win.
     const { nodeId = "", wasSetBack = false } = this.#machines.get(id) ?? {};
     const isForgotten = wasSetBack && given === nodeId;
     this.#check(given === undefined || given === candidate || isForgotten, "One vote a term", () => {
@@ -344,22 +344,22 @@ export class RaftWatch {
     this.#votes.set(name, candidate);
   }
 
-  /** Who has not voted and knows no leader votes for a log that is up-to-date (Figure 2, RequestVote RPC, receiver 2). */
+  /** A node without a vote or a leader votes for an up-to-date log (Figure 2, RequestVote RPC, receiver 2). */
   #checkRefusal(process: SimulatedProcess, core: RaftState, { to, term }: Message): void {
     const mayVote = core.currentTerm === term && core.votedFor === null && this.#ledIn.get(process) !== term;
     const candidate = this.#candidates.get(`${to}/${term}`) ?? null;
-    // A request of an earlier term is refused in the present one.
+    // A request from an earlier term is denied in the current one.
     if (!mayVote || candidate === null || !this.#asked.has(`${process.id}/${to}/${term}`)) return;
     const last = { index: core.log.lastIndex, term: lastTermOf(core.log) };
     const own = core.floor !== null && isBehind(last, core.floor) ? core.floor : last;
-    this.#check(isBehind(candidate, own), "A vote is refused for a reason", () => {
-      return `${process.id} refuses ${to} its vote in term ${term}, and its log ends at (${own.index}, ${own.term})`;
+    this.#check(isBehind(candidate, own), "A vote is denied for a reason", () => {
+      return `${process.id} denies ${to} its vote in term ${term}, and its log ends at (${own.index}, ${own.term})`;
     });
   }
 
   /**
-   * An acknowledged entry is on this node's disk, and is the leader's: unless the leader of a later term has replaced it
-   * in the same turn. One write for both is as good as two, after the first of which the acknowledgement was delayed.
+   * An acknowledged entry is on this node's disk and equals the leader's, unless a later leader replaced it in the same
+   * step. One write for both is equivalent to two writes with a delayed acknowledgement of the first.
    */
   #checkAcknowledgement(id: string, core: RaftState, to: string, term: number, matchIndex: number): void {
     if ((termAt(core.log, Math.min(matchIndex, core.log.lastIndex)) ?? 0) > term) return;
@@ -376,7 +376,7 @@ export class RaftWatch {
   }
 }
 
-/** Of the entries of the tail that are not applied. */
+/** The size of the unapplied entries in the tail. */
 function unappliedBytes({ tail, tailBase, appliedIndex }: RaftLog): number {
   let bytes = 0;
   for (let at = appliedIndex + 1 - tailBase; at < tail.length; at += 1) {

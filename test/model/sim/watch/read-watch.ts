@@ -1,6 +1,6 @@
 /**
  * @module
- * What each read index has to cover: all that any node knew to be committed when the read was asked for.
+ * Checks that each read index covers everything that any node knew to be committed when the read was requested.
  */
 
 import type { RaftActorEffects, RaftActorInput } from "../../../../src/actors/raft/input.ts";
@@ -8,11 +8,11 @@ import type { SimulatedProcess } from "../node/process.ts";
 import type { World } from "../world.ts";
 import type { Ledger } from "./ledger.ts";
 
-/** Finds a read that is granted too early also where no client happens to have written meanwhile. */
+/** Detects a read that is granted too early, even if no client has written in the meantime. */
 export class ReadWatch {
   readonly #world: World;
   readonly #ledger: Ledger;
-  /** The commit index when it was asked for, by process and id. */
+  /** The commit index at the time of each request, by process and read id. */
   readonly #asked = new WeakMap<SimulatedProcess, Map<number, number>>();
 
   constructor(world: World, ledger: Ledger) {

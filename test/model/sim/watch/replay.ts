@@ -1,6 +1,6 @@
 /**
  * @module
- * A node's rows against the replay of the log: current records, what is remembered of idempotency keys, leases.
+ * Compares a node's rows with a replay of the log: current records, idempotency records and leases.
  */
 
 import { isDeepStrictEqual } from "node:util";
@@ -25,11 +25,11 @@ import { isAnswer, type Model } from "./model.ts";
 
 const invariant = "A state equals its replay";
 
-/** Nothing is missing, nothing is there that must not be, nothing is another. */
+/** No row is missing, extra or different. */
 export function checkReplay(world: World, model: Model, node: string, rows: StateRows, meta: StateMeta): void {
   checkRecords(world, model, node, rows, meta.revision);
   checkSessions(world, model, node, rows, meta);
-  // The model knows the leases and write sessions of its last entry alone.
+  // The model has leases and write sessions only as of its last entry.
   if (meta.appliedIndex !== model.index) return;
   checkLeases(world, model, node, rows);
   checkWriteSessions(world, model, node, rows);
@@ -56,7 +56,9 @@ function checkRecords(world: World, model: Model, node: string, rows: StateRows,
   });
 }
 
-/** Exactly once per idempotency key, across restarts and snapshots: every state knows what it has executed. */
+/**
+ * Exactly once per idempotency key, across restarts and snapshots: every state has a record of what it has executed.
+ */
 function checkSessions(world: World, model: Model, node: string, rows: StateRows, meta: StateMeta): void {
   const options = { crc32, codec: { encode, decode }, limits: machineLimits };
   const sessions = new SessionTable(new StagedRows(rows, new ReadAhead()), meta, options);
@@ -91,11 +93,11 @@ function checkSettings(world: World, model: Model, node: string, rows: StateRows
     return [`${space} ${words(name)}`, { value: words(value), index }] as const;
   });
   world.check(isDeepStrictEqual(new Map(found), model.settings), invariant, () => {
-    return `${node} has settings ${JSON.stringify(found)} instead of ${JSON.stringify([...model.settings])}`;
+    return `${node} has metadata ${JSON.stringify(found)} instead of ${JSON.stringify([...model.settings])}`;
   });
 }
 
-/** Whether what ingress holds in memory of tokens and cache groups is what the log makes of them. */
+/** Whether the tokens and cache groups that ingress holds in memory match the log. */
 export function areSettingsKnown({ settings }: Model, known: SettingsView): boolean {
   const found = settingSpaces.flatMap((space) =>
     [...known.list(space)].map(
@@ -105,7 +107,7 @@ export function areSettingsKnown({ settings }: Model, known: SettingsView): bool
   return isDeepStrictEqual(new Map(found), settings);
 }
 
-/** Every outcome that is awaited is there, and no other. */
+/** Every awaited outcome is stored, and no other. */
 function checkWriteSessions(world: World, model: Model, node: string, rows: StateRows): void {
   const options = { crc32, codec: { encode, decode }, limits: machineLimits };
   const sessions = new WriteSessions(new StagedRows(rows, new ReadAhead()), options);

@@ -2,17 +2,17 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { isSame } from "./same.ts";
 
-describe("what a node gives against what the model says", () => {
+describe("comparing a node's value with the model's", () => {
   const given = { kind: "txn", results: [{ kind: "get", item: { key: Buffer.from("a\xff", "latin1"), version: 1 } }] };
 
-  it("is the same with bytes for strings, in any order of names", () => {
+  it("matches bytes with strings, in any property order", () => {
     expect(isSame(given, { results: [{ item: { version: 1, key: "a\xff" }, kind: "get" }], kind: "txn" })).to.equal(
       true,
     );
     expect(isSame(null, null)).to.equal(true);
   });
 
-  it("is another with any value, name or length changed", () => {
+  it("fails if any value, property or length differs", () => {
     const others = [
       { kind: "txn", results: [{ kind: "get", item: { key: "b", version: 1 } }] },
       { kind: "txn", results: [{ kind: "get", item: { key: "a\xff" } }] },

@@ -1,12 +1,12 @@
 /**
  * @module
- * What a node gives against what the model says, which has bytes as strings.
+ * Compares a node's values with the model's, which holds bytes as strings.
  */
 
 import type { KeyRecord } from "../../../../src/kv/rows/record.ts";
 import { words } from "../../../unit/kv/model.ts";
 
-/** Deeply, and nothing more or less on either side. */
+/** Deep equality, with no extra properties on either side. */
 export function isSame(given: unknown, expected: unknown): boolean {
   if (given === expected) return true;
   if (given instanceof Uint8Array) return typeof expected === "string" && words(given) === expected;
@@ -16,7 +16,7 @@ export function isSame(given: unknown, expected: unknown): boolean {
   return one.every(([name, value]) => isSame(value, (expected as Readonly<Record<string, unknown>>)[name]));
 }
 
-/** Of a record, what clients are told. */
+/** The fields of a record that clients see. */
 export function toldOf(record: KeyRecord | null): KeyRecord | null {
   if (record === null) return null;
   const { value, createRevision, modRevision, version, leaseId } = record;

@@ -1,7 +1,7 @@
 /**
  * @module
- * The invariants of states: the same index, the same state, on every node; never ahead of what is committed and
- * durable; and a snapshot that was installed is what replay would have made.
+ * Checks the invariants of states: all nodes have the same state at the same index, no state is ahead of the committed
+ * and durable log, and an installed snapshot equals a replay of the log.
  */
 
 import type { StateMeta } from "../../../../src/kv/rows/meta.ts";
@@ -14,7 +14,7 @@ import { checkReplay } from "./replay.ts";
 export class StoreWatch {
   readonly #world: World;
   readonly #ledger: Ledger;
-  /** By index, as the first node had it. */
+  /** By index, from the first node that applied it. */
   readonly #hashes = new Map<number, { readonly stateHash: number; readonly node: string }>();
 
   constructor(world: World, ledger: Ledger) {
@@ -54,7 +54,7 @@ export class StoreWatch {
     checkReplay(this.#world, this.#ledger.model, id, rows, meta);
   }
 
-  /** All that is applied on this node, record by record. */
+  /** Checks the node's complete state, record by record. */
   checkWhole(id: string, meta: StateMeta, rows: StateRows): void {
     this.#checkState(id, meta);
     checkReplay(this.#world, this.#ledger.model, id, rows, meta);
@@ -72,7 +72,7 @@ export class StoreWatch {
     const known = this.#hashes.get(appliedIndex);
     if (known === undefined) this.#hashes.set(appliedIndex, { stateHash, node: id });
     this.#check(known === undefined || known.stateHash === stateHash, "State Machine Safety", () => {
-      return `${id} and ${known?.node ?? ""} have other states after entry ${appliedIndex}`;
+      return `${id} and ${known?.node ?? ""} have different states after entry ${appliedIndex}`;
     });
   }
 

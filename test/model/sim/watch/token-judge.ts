@@ -1,6 +1,6 @@
 /**
  * @module
- * What a write of a token comes to, in the plainest words: all of it is the token's to do, or nothing happens.
+ * A naive model of authorization: either the token permits all of a write, or nothing happens.
  */
 
 import { decode } from "../../../../src/base/cbor/codec.ts";
@@ -17,17 +17,17 @@ export interface JudgedState {
   readonly owners: ReadonlyMap<number, readonly Uint8Array[]>;
 }
 
-/** All that an operation touches, whichever way it goes. */
+/** Everything that an operation touches, in any branch. */
 interface Touched {
   readonly written: KeyRange[];
   readonly read: KeyRange[];
-  /** Keys of which it says whether they are there, and since when. */
+  /** Keys whose existence and revisions it reveals. */
   readonly seen: KeyRange[];
   readonly leaseIds: number[];
   readonly attached: { readonly leaseId: number; readonly key: Uint8Array }[];
 }
 
-/** `document` is the token's; empty when there is none of that name and index. */
+/** `document` is the encoded token; empty if no token has that name and index. */
 export function judgeToken(
   operation: Operation,
   document: string,
@@ -116,7 +116,10 @@ function touch(touched: Touched, operation: TransactionOperation): void {
   }
 }
 
-/** Whether each key that the range may have begins with one of the prefixes. The first that does not is where the range or a prefix ends. */
+/**
+ * Whether every possible key in the range starts with one of the prefixes. The first key that does not is the start of
+ * the range or the end of a prefix.
+ */
 function isWithin({ from, to }: KeyRange, prefixes: readonly Uint8Array[]): boolean {
   const starts = prefixes.map(words);
   const ends = prefixes.flatMap((prefix) => rangeOfPrefix(prefix).to ?? []).map(words);

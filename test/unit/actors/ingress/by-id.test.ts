@@ -3,7 +3,7 @@ import { array, assert as assertThat, constantFrom, nat, property, tuple } from 
 import { describe, it } from "mocha";
 import { ById } from "../../../../src/actors/ingress/by-id.ts";
 
-describe("what waits, by id", () => {
+describe("IdMap", () => {
   it("behaves as a Map of the same entries", () => {
     const step = tuple(constantFrom("add", "delete", "get"), nat({ max: 12 }));
     assertThat(
@@ -25,7 +25,7 @@ describe("what waits, by id", () => {
     );
   });
 
-  it("may lose entries while they are gone through", () => {
+  it("allows deletion during iteration", () => {
     const byId = new ById<number>();
     for (const id of [1, 2, 3]) byId.add(id, id);
     const seen: number[] = [];

@@ -17,8 +17,8 @@ function told(whole: boolean, ...settings: readonly WireSetting[]): ReturnType<t
   return store({ kind: "settingsChanged", whole, settings, appliedIndex: 7 });
 }
 
-describe("the settings that ingress knows", () => {
-  it("follow what the store tells, and whoever listens hears of changes of their kind", () => {
+describe("cluster metadata in ingress", () => {
+  it("follows the store's updates, and notifies listeners of changes to their kind", () => {
     const { ingress } = new Stepper();
     const { settings } = ingress;
     const heard: string[] = [];
@@ -38,7 +38,7 @@ describe("the settings that ingress knows", () => {
     expect(settings.list("tokens").size).to.equal(0);
   });
 
-  it("are changed once every member reads them; a request waits a little for that, then it is refused", () => {
+  it("changes only once every member supports it; a request waits briefly for that, then is rejected", () => {
     const stepper = new Stepper();
     const { configuration, ...others } = leadership(1, "n1");
     const tell = (level: number): Effects => {
@@ -52,7 +52,7 @@ describe("the settings that ingress knows", () => {
     expect(refused?.outcome).to.deep.equal({
       kind: "refused",
       code: "ROUTE_NOT_FOUND",
-      detail: "tokens and cache groups need level 4 on all members, and the cluster is at level 3",
+      detail: "tokens and cache groups need cluster version 4 on all members, and the cluster is at version 3",
     });
     stepper.turn(stepper.ask(request, 5000));
     expect(tell(4).toRaft.map(({ kind }) => kind)).to.deep.equal(["propose"]);

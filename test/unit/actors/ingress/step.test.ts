@@ -17,7 +17,7 @@ import {
 } from "../../../support/server/stepper.ts";
 
 describe("ingress: writes", () => {
-  it("proposes all commands of a turn at once, and answers each with its result", () => {
+  it("proposes all commands of a step at once, and responds to each with its result", () => {
     const stepper = new Stepper();
     stepper.lead();
     const effects = stepper.turn(stepper.put(), stepper.put(), stepper.put());
@@ -34,7 +34,7 @@ describe("ingress: writes", () => {
     expect([stepper.ingress.inFlight, stepper.ingress.pending]).to.deep.equal([0, 0]);
   });
 
-  it("answers a result that overtakes the word that its proposal was accepted", () => {
+  it("responds with a result that arrives before the proposal's acceptance", () => {
     const stepper = new Stepper();
     stepper.lead();
     stepper.turn(stepper.put());
@@ -43,18 +43,18 @@ describe("ingress: writes", () => {
     expect(stepper.ingress.inFlight).to.equal(0);
   });
 
-  it("gives back the places of results that come before that word, and notices what was lost of the same batch", () => {
+  it("frees the slots of results that arrive before the acceptance, and detects lost commands of the same batch", () => {
     const stepper = new Stepper();
     stepper.lead();
     stepper.turn(stepper.put(), stepper.put(), stepper.put());
     stepper.turn(store(applied(1, 1, 1)));
     expect(stepper.ingress.inFlight).to.equal(2);
-    // A later term is applied while nobody knows yet in which one the batch was accepted.
+    // A later term is applied before ingress knows in which term the batch was accepted.
     expect(proposals(stepper.turn(store(applied(2, 2))))).to.deep.equal([]);
     expect(proposals(stepper.turn(accepted(1, 1))).map(sequencesOf)).to.deep.equal([[2, 3]]);
   });
 
-  it("keeps what exceeds the bound in flight waiting, and splits slabs by bytes", () => {
+  it("queues writes beyond the in-flight limit, and splits slabs by bytes", () => {
     const stepper = new Stepper();
     stepper.lead();
     const effects = stepper.turn(...Array.from({ length: 6 }, () => stepper.put()));
@@ -68,7 +68,7 @@ describe("ingress: writes", () => {
     expect(proposals(split).map(sequencesOf)).to.deep.equal([[1], [2]]);
   });
 
-  it("refuses beyond its own bounds, at once", () => {
+  it("rejects writes beyond its own limits at once", () => {
     const stepper = new Stepper();
     stepper.lead();
     const effects = stepper.turn(...Array.from({ length: 9 }, () => stepper.put()));
@@ -85,7 +85,7 @@ describe("ingress: writes", () => {
     expect(proposals(stepper.turn(raft(leadership(2, "n2")))).map(sequencesOf)).to.deep.equal([[1, 2]]);
   });
 
-  it("proposes again what was refused for want of a leader, in front of what came later", () => {
+  it("proposes again what was rejected for lack of a leader, ahead of later writes", () => {
     const stepper = new Stepper();
     stepper.lead();
     stepper.turn(stepper.put(), stepper.put());
@@ -96,7 +96,7 @@ describe("ingress: writes", () => {
     expect(proposals(stepper.turn(raft(leadership(2, "n2")))).map(sequencesOf)).to.deep.equal([[1, 2, 3]]);
   });
 
-  it("takes back what the leader refused after it was handed on", () => {
+  it("requeues what the leader rejected after it was forwarded", () => {
     const stepper = new Stepper();
     stepper.lead(1, "n2");
     stepper.turn(stepper.put());
@@ -106,7 +106,7 @@ describe("ingress: writes", () => {
     expect(stepper.ingress.inFlight).to.equal(1);
   });
 
-  it("says NO_LEADER of what was refused, OVERLOADED of what only waited, when time runs out", () => {
+  it("reports NO_LEADER for rejected writes and OVERLOADED for queued ones at the deadline", () => {
     const stepper = new Stepper();
     stepper.lead();
     stepper.turn(stepper.put());
@@ -122,7 +122,7 @@ describe("ingress: writes", () => {
     );
   });
 
-  it("frees the place of a timed-out write only once raft has answered", () => {
+  it("frees the slot of a timed-out write only once raft has responded", () => {
     const stepper = new Stepper();
     stepper.lead();
     stepper.turn(stepper.put());
@@ -133,7 +133,7 @@ describe("ingress: writes", () => {
     expect(answersOf(stepper.turn(store(applied(1, 1, 1))))).to.deep.equal([]);
   });
 
-  it("proposes again what is lost for certain: accepted in a term that is over, and without a result", () => {
+  it("proposes again what is certainly lost: accepted in an earlier term, and without a result", () => {
     const stepper = new Stepper();
     stepper.lead();
     stepper.turn(stepper.put(), stepper.put());
@@ -146,7 +146,7 @@ describe("ingress: writes", () => {
     expect(proposals(effects)[0]?.proposalId).to.equal(2);
   });
 
-  it("finds a batch lost also when the word of its acceptance comes after the later term", () => {
+  it("detects a lost batch even when its acceptance arrives after the later term", () => {
     const stepper = new Stepper();
     stepper.lead();
     stepper.turn(stepper.put());
@@ -167,7 +167,7 @@ describe("ingress: writes", () => {
     expect(answersOf(stepper.turn(later)), "accepted in a later term").to.deep.equal([]);
   });
 
-  it("drops a write whose client is gone when it is in no log, else only its answer", () => {
+  it("drops a disconnected client's write if it is in no log, and otherwise only its response", () => {
     const stepper = new Stepper();
     stepper.lead(1, null);
     stepper.turn(stepper.put());
@@ -180,7 +180,7 @@ describe("ingress: writes", () => {
     expect(stepper.ingress.inFlight).to.equal(0);
   });
 
-  it("settles everything by the time it was told to stop", () => {
+  it("settles every request by the shutdown deadline", () => {
     const stepper = new Stepper({ proposalsInFlightMax: 1 });
     stepper.lead();
     stepper.turn(stepper.put(), stepper.put(), stepper.ask(linearizable));
@@ -190,10 +190,10 @@ describe("ingress: writes", () => {
   });
 });
 
-describe("ingress: more writes than raft takes at once", () => {
+describe("ingress: more writes than raft accepts at once", () => {
   const bytes = 200;
 
-  it("proposes no more while raft has as many bytes as it is given, and goes on when their fate is known", () => {
+  it("stops proposing at the in-flight byte limit, and resumes when outcomes are known", () => {
     const stepper = new Stepper({ slabBytesMax: 2 * bytes, proposedBytesMax: 2 * bytes, pendingBytesMax: 10 * bytes });
     stepper.lead();
     const first = stepper.turn(...[1, 2, 3, 4].map(() => stepper.put(1000, bytes)));
@@ -204,7 +204,7 @@ describe("ingress: more writes than raft takes at once", () => {
     expect(proposals(stepper.turn(refused)).map(sequencesOf), "what raft refuses takes no room").to.deep.equal([[4]]);
   });
 
-  it("gives the room back of what its clients no longer wait for, as soon as raft has answered", () => {
+  it("frees the capacity of abandoned writes as soon as raft has responded", () => {
     const stepper = new Stepper({ proposedBytesMax: bytes, pendingBytesMax: 10 * bytes });
     stepper.lead();
     stepper.turn(stepper.put(100, bytes));
@@ -213,7 +213,7 @@ describe("ingress: more writes than raft takes at once", () => {
     expect(proposals(stepper.turn(accepted(1, 1))).map(sequencesOf)).to.deep.equal([[2]]);
   });
 
-  it("refuses what has waited behind others for too long, as certainly not applied", () => {
+  it("rejects writes that were queued too long as not applied", () => {
     const stepper = new Stepper({ proposalsInFlightMax: 1, queuedMsMax: 300 });
     stepper.lead();
     stepper.turn(stepper.put(5000));
@@ -226,7 +226,7 @@ describe("ingress: more writes than raft takes at once", () => {
     expect(answersOf(stepper.turn(accepted(1, 1), store(applied(1, 1, 1))))).to.deep.equal(["1 applied"]);
   });
 
-  it("counts no time in which there was no leader, or none that took it", () => {
+  it("does not count time without a leader, or without one that accepted proposals", () => {
     const stepper = new Stepper({ proposalsInFlightMax: 1, queuedMsMax: 300 });
     stepper.lead(1, null);
     stepper.turn(stepper.put(5000), stepper.put(5000));
@@ -240,7 +240,7 @@ describe("ingress: more writes than raft takes at once", () => {
 });
 
 describe("ingress: milestones", () => {
-  it("say when what was asked together was handed to raft, taken by it, and decided", () => {
+  it("record when a batch was sent to raft, accepted, and decided", () => {
     const stepper = new Stepper();
     stepper.lead();
     stepper.nowMs = 10;
@@ -249,21 +249,21 @@ describe("ingress: milestones", () => {
     stepper.turn(accepted(1, 1), raft({ kind: "readGranted", readId: 1, readIndex: 2 }));
     stepper.nowMs = 30;
     const [first] = stepper.turn(store(applied(1, 1, 1))).answers;
-    expect(first?.milestones).to.include({ askedAtMs: 10, takenAtMs: 20, decidedAtMs: 30 });
+    expect(first?.milestones).to.include({ requestedAtMs: 10, acceptedAtMs: 20, decidedAtMs: 30 });
     stepper.nowMs = 40;
     const later = stepper.turn(store(applied(1, 2, 2))).answers;
     expect(later.map(({ ticket }) => numberOf(ticket))).to.deep.equal([2, 3]);
     for (const { milestones } of later) {
-      expect(milestones).to.include({ askedAtMs: 10, takenAtMs: 20, decidedAtMs: 40 });
+      expect(milestones).to.include({ requestedAtMs: 10, acceptedAtMs: 20, decidedAtMs: 40 });
     }
   });
 
-  it("are there for what ran out of time at raft, and not for what never left", () => {
+  it("exist for writes that timed out in raft, but not for those never sent", () => {
     const stepper = new Stepper();
     stepper.lead();
     stepper.turn(stepper.put(100));
     const [proposed] = stepper.tickAt(1000).answers;
-    expect(proposed?.milestones).to.include({ takenAtMs: 0, decidedAtMs: 1000 });
+    expect(proposed?.milestones).to.include({ acceptedAtMs: 0, decidedAtMs: 1000 });
     const leaderless = new Stepper();
     leaderless.lead(1, null);
     leaderless.turn(leaderless.put(100));
@@ -272,7 +272,7 @@ describe("ingress: milestones", () => {
 });
 
 describe("ingress: reads", () => {
-  it("asks one round for all reads of a turn, and waits for the read index to be applied", () => {
+  it("requests one round for all reads of a step, and waits for the read index to be applied", () => {
     const stepper = new Stepper();
     stepper.lead();
     const effects = stepper.turn(stepper.ask(linearizable), stepper.ask(linearizable));
@@ -282,7 +282,7 @@ describe("ingress: reads", () => {
     expect(answersOf(stepper.turn(store(applied(1, 7))))).to.deep.equal(["1 readable", "2 readable"]);
   });
 
-  it("lets a read join only a round that is asked after it came, two at most under way", () => {
+  it("lets a read join only a round requested after its arrival, with at most two in flight", () => {
     const stepper = new Stepper();
     stepper.lead();
     stepper.turn(stepper.ask(linearizable));
@@ -293,7 +293,7 @@ describe("ingress: reads", () => {
     expect(effects.toRaft).to.deep.equal([{ kind: "readIndex", readId: 3 }]);
   });
 
-  it("asks again what was refused, under a new id, and what was never answered", () => {
+  it("retries rejected rounds under a new id, and rounds that got no response", () => {
     const stepper = new Stepper();
     stepper.lead();
     stepper.turn(stepper.ask(linearizable, 5000));
@@ -307,7 +307,7 @@ describe("ingress: reads", () => {
     ]);
   });
 
-  it("says at the deadline what was missing", () => {
+  it("reports at the deadline what was missing", () => {
     const stepper = new Stepper();
     stepper.lead();
     stepper.turn(stepper.ask(linearizable), stepper.ask(stale));
@@ -316,7 +316,7 @@ describe("ingress: reads", () => {
     expect(answersOf(stepper.tickAt(2000))).to.deep.equal(["3 NO_LEADER"]);
   });
 
-  it("answers once the revision is reached, without asking raft for a stale read", () => {
+  it("serves a stale read once the revision is reached, without involving raft", () => {
     const stepper = new Stepper();
     stepper.lead(1, null);
     expect(stepper.turn(stepper.ask(stale)).toRaft).to.deep.equal([]);
@@ -324,7 +324,7 @@ describe("ingress: reads", () => {
     expect(answersOf(stepper.turn(store(applied(1, 9))))).to.deep.equal(["1 readable"]);
   });
 
-  it("await the state from their grant until it has come so far, and a stale one at once", () => {
+  it("awaits the state from a read's grant until it is applied, and at once for a stale read", () => {
     const stepper = new Stepper();
     stepper.lead();
     stepper.turn(stepper.ask(linearizable));
@@ -340,7 +340,7 @@ describe("ingress: reads", () => {
     expect(stepper.ingress.awaitsState).to.equal(false);
   });
 
-  it("answers no read before the state is open", () => {
+  it("serves no read before the state is open", () => {
     const stepper = new Stepper();
     stepper.turn(raft(leadership(1, "n1")), stepper.ask(linearizable));
     expect(answersOf(stepper.turn(raft({ kind: "readGranted", readId: 1, readIndex: 0 })))).to.deep.equal([]);

@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { type Holder, type Wait, Waits } from "../../../../src/actors/ingress/waits.ts";
 import { NumberedTicket, numberOf } from "../../../support/numbered-tickets.ts";
 
-describe("what waits in ingress", () => {
+describe("waiting requests in ingress", () => {
   let first: NumberedTicket;
   let second: NumberedTicket;
 
@@ -10,7 +10,7 @@ describe("what waits in ingress", () => {
     [first, second] = [new NumberedTicket(1), new NumberedTicket(2)];
   });
 
-  it("keeps the order of arrival, whichever have left", () => {
+  it("keep their order of arrival when others are removed", () => {
     const count = 6;
     for (let leaving = 0; leaving < 2 ** count; leaving += 1) {
       const { holder, told } = recorder();
@@ -27,7 +27,7 @@ describe("what waits in ingress", () => {
     }
   });
 
-  it("is not late when the end of another has answered it in the same tick", () => {
+  it("do not time out if another's timeout completed them in the same tick", () => {
     const { holder, told } = recorder();
     const waits = new Waits();
     waits.add({ ticket: first, deadlineMs: 100, holder: { ...holder, onDeadline: () => waits.end(second) } });
@@ -39,7 +39,7 @@ describe("what waits in ingress", () => {
     expect(waits.size).to.equal(0);
   });
 
-  it("is given back to its holder once its time is over, once, and not before", () => {
+  it("are returned to their holder once, at their deadline and not before", () => {
     const { holder, told } = recorder();
     const waits = new Waits();
     waits.add({ ticket: first, deadlineMs: 200, holder });
@@ -60,7 +60,7 @@ describe("what waits in ingress", () => {
     expect(waits.size).to.equal(0);
   });
 
-  it("ends with the node's time, however long it might have waited", () => {
+  it("end at the node's shutdown deadline, whatever their own", () => {
     const { holder, told } = recorder();
     const waits = new Waits();
     waits.add({ ticket: first, deadlineMs: Number.POSITIVE_INFINITY, holder });
@@ -70,7 +70,7 @@ describe("what waits in ingress", () => {
     expect(told).to.deep.equal([["late", 1, true]]);
   });
 
-  it("is told of a client that is gone, unless it was answered before", () => {
+  it("are notified of a client's disconnect, unless already completed", () => {
     const { holder, told } = recorder();
     const waits = new Waits();
     waits.add({ ticket: first, deadlineMs: 100, holder });
@@ -84,7 +84,7 @@ describe("what waits in ingress", () => {
     expect(told).to.deep.equal([["gone", 2]]);
   });
 
-  it("may be put back by its holder, and then ends with its time", () => {
+  it("can be requeued by their holder, and then end at their deadline", () => {
     const { holder, told } = recorder();
     const waits = new Waits();
     const stubborn: Holder = { ...holder, onCancelled: (wait) => waits.add(wait) };

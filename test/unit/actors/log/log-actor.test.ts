@@ -60,14 +60,14 @@ function persisted(writeId: number): unknown {
 const written: LogInput = { kind: "written", bytes: 0 };
 
 describe("the log actor", () => {
-  it("says first what the log holds, and sweeps what an earlier process left", () => {
+  it("first reports the log's contents, and sweeps files left by an earlier process", () => {
     const { effects } = createLogActor({ ...contents, last: { index: 7, term: 2 }, bytes: 500 }, options);
     expect(effects.replies.map(({ kind }) => kind)).to.deep.equal(["opened", "size"]);
     expect(effects.replies[0]).to.include({ lastIndex: 7, lastTime: 0, snapshot: null });
     expect(effects.sweep).to.equal(true);
   });
 
-  it("writes at once when idle, and answers only when it is written", () => {
+  it("writes at once when idle, and acknowledges only after the write", () => {
     const actor = openedActor();
     const begun = turn(actor, received(append(1)));
     expect(begun.write).to.have.length(1);
@@ -75,7 +75,7 @@ describe("the log actor", () => {
     expect(turn(actor, [written]).replies).to.deep.equal([persisted(1)]);
   });
 
-  it("makes one write of all that arrives while another is under way, answered in order", () => {
+  it("combines all appends that arrive during a write into one, and acknowledges them in order", () => {
     const actor = openedActor();
     turn(actor, received(append(1)));
     for (let writeId = 2; writeId <= 9; writeId++) {
@@ -89,7 +89,7 @@ describe("the log actor", () => {
     expect(done.write).to.equal(null);
   });
 
-  it("repeats in each answer the term of that write, also when its entries were replaced since", () => {
+  it("echoes the write's term in each acknowledgement, even if its entries were since replaced", () => {
     const actor = openedActor();
     const over: RaftToLog = { ...append(1), kind: "append", writeId: 2, term: 5, lastIndex: 1 } as RaftToLog;
     turn(actor, received(append(1), over));
@@ -105,7 +105,7 @@ describe("the log actor", () => {
     expect(turn(actor, [written]).write).to.have.length(1);
   });
 
-  it("reads after what was asked before, and before what was asked after", () => {
+  it("orders a read between earlier and later requests", () => {
     const actor = openedActor();
     const first = turn(actor, received(read(1), append(1), read(1), append(2)));
     expect(first.reads).to.deep.equal([{ from: 1, to: 2, bytesMax: 1000 }]);
@@ -115,7 +115,7 @@ describe("the log actor", () => {
     expect(second.write).to.have.length(1);
   });
 
-  it("answers a read with the entries packed, and with no bytes when they are compacted", () => {
+  it("responds to a read with packed entries, and with no bytes when they are compacted", () => {
     const actor = openedActor();
     const entry = [3, 5, entryTypes.command, Buffer.from("x")] as const;
     const { replies } = turn(actor, [
@@ -131,7 +131,7 @@ describe("the log actor", () => {
     expect(compacted).to.deep.equal({ kind: "entriesRead", from: 2, entries: new Uint8Array(0) });
   });
 
-  it("tells that a reset is done, and sweeps after it and after compaction, one at a time", () => {
+  it("reports a finished reset, and sweeps after it and after compaction, one at a time", () => {
     const actor = openedActor();
     turn(actor, received({ kind: "reset", snapshot }));
     const done = turn(actor, [written]);
@@ -143,7 +143,7 @@ describe("the log actor", () => {
     expect(turn(actor, [{ kind: "swept", more: false }]).sweep).to.equal(false);
   });
 
-  it("tells the size when it has moved by more than a step", () => {
+  it("reports the size when it has changed by more than a step", () => {
     const actor = openedActor();
     const sizes = [50, 100, 101, 150, 0].map((bytes) => {
       turn(actor, received({ kind: "recordSnapshot", snapshot }));
@@ -152,7 +152,7 @@ describe("the log actor", () => {
     expect(sizes).to.deep.equal([[], [], [{ kind: "size", bytes: 101 }], [], [{ kind: "size", bytes: 0 }]]);
   });
 
-  it("answers nothing any more once the disk has failed, not even what is done in the same turn", () => {
+  it("acknowledges nothing after a disk failure, not even what completed in the same step", () => {
     const actor = openedActor();
     turn(actor, received(append(1)));
     const failed = turn(actor, [written, { kind: "failed", cause: "EIO" }]);
@@ -162,7 +162,7 @@ describe("the log actor", () => {
     expect(after).to.deep.equal({ ...nothing, failure: null });
   });
 
-  it("keeps what is to be remembered beside the log, one at a time and the newest, and tries again what failed", () => {
+  it("saves the newest peer records, one write at a time, and retries a failed write", () => {
     const actor = openedActor();
     const remember = (id: number) =>
       ({
@@ -190,7 +190,7 @@ describe("the log actor", () => {
     expect(turn(actor, [{ kind: "notRemembered", message: remember(3) }]).remember).to.include({ id: 4 });
   });
 
-  it("asserts that a write is answered once", () => {
+  it("asserts that a write completes only once", () => {
     expect(() => turn(openedActor(), [written])).to.throw(AssertionError);
   });
 });

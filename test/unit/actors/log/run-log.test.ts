@@ -34,7 +34,7 @@ function append(writeId: number): RaftToLog {
   return { kind: "append", writeId, term: 1, lastIndex: writeId, hardState, firstIndex: writeId, entries };
 }
 
-/** Raft's end of the edge, and what main would see. */
+/** Raft's end of the channel, and what the main thread would see. */
 class Raft {
   readonly board: Board = new Board(createBoardMemory());
   readonly heard: LogToRaft[] = [];
@@ -153,7 +153,7 @@ describe("the log actor on a disk", () => {
     await second.stop();
   });
 
-  it("writes what gathers during a write with one more sync, and counts", async () => {
+  it("writes all appends that arrive during a write with one more sync, and counts them", async () => {
     const storage = new SegmentLog(new MemoryLogFiles());
     const sizes: number[] = [];
     const release: (() => void)[] = [];
@@ -170,7 +170,7 @@ describe("the log actor on a disk", () => {
     raft.say(append(1));
     await begun;
     for (let writeId = 2; writeId <= 10; writeId++) raft.say(append(writeId));
-    // A read goes the same way, so when the frame after it is taken all appends are in the mailbox.
+    // A read uses the same channel, so once its frame is received all appends are in the mailbox.
     while (raft.board.get("raft>log:received") < 10) await new Promise((resolve) => setImmediate(resolve));
     await new Promise((resolve) => setImmediate(resolve));
     expect(raft.persisted).to.deep.equal([]);
@@ -183,7 +183,7 @@ describe("the log actor on a disk", () => {
     await actor.stop();
   });
 
-  it("ends the node at a failed write, and acknowledges nothing after it", async () => {
+  it("stops the node on a failed write, and acknowledges nothing after it", async () => {
     const storage = new SegmentLog(new MemoryLogFiles());
     const write = storage.write.bind(storage);
     let attempts = 0;
@@ -209,7 +209,7 @@ describe("the log actor on a disk", () => {
     expect(error).to.be.instanceOf(StorageError);
   });
 
-  it("ends the node at a failed read and at a failed sweep", async () => {
+  it("stops the node on a failed read and on a failed sweep", async () => {
     for (const method of ["read", "sweep"] as const) {
       raft.close();
       for (const name of ["watermark", "begun"]) await rm(join(directory, name), { force: true });
@@ -225,7 +225,7 @@ describe("the log actor on a disk", () => {
     }
   });
 
-  it("finishes the write under way when stopped, so that it is there afterwards", async () => {
+  it("finishes the write in flight when stopped, so that it is durable", async () => {
     const first = await startLog(raft.context);
     raft.say(append(1));
     await raft.hearsPersisted(1);
@@ -241,7 +241,7 @@ describe("the log actor on a disk", () => {
     await second.stop();
   });
 
-  it("does not take itself for a new node when log and watermark are gone", async () => {
+  it("does not start as a new node when the log and the watermark are lost", async () => {
     const first = await startLog(raft.context);
     await first.stop();
     raft.close();
@@ -260,7 +260,7 @@ describe("the log actor on a disk", () => {
     raft = new Raft(directory);
   });
 
-  it("begins when a crash came before there was a watermark, and notes it after a crash right behind it", async () => {
+  it("starts after a crash before the first watermark, and marks the log as begun after a crash right after it", async () => {
     await startLog(raft.context).then((actor) => actor.stop());
     raft.close();
     await rm(join(directory, "begun"));
@@ -274,7 +274,7 @@ describe("the log actor on a disk", () => {
     expect(await readdir(directory)).to.include.members(["begun", "watermark"]);
   });
 
-  it("does not start on a log that has lost its tail, and says nothing to raft", async () => {
+  it("does not start on a log that has lost its tail, and sends nothing to raft", async () => {
     const first = await startLog(raft.context);
     raft.say(append(1));
     await raft.hearsPersisted(1);

@@ -7,7 +7,7 @@ function propose(proposalId: number): RaftActorInput {
   return { kind: "fromIngress", message: { kind: "propose", proposalId, slab: Uint8Array.of(1, 2), ends: [2] } };
 }
 
-describe("the raft actor tells ingress that it has taken proposals", () => {
+describe("the raft actor reports accepted proposals to ingress", () => {
   let raft: SteppedRaft;
 
   beforeEach(async () => {
@@ -17,7 +17,7 @@ describe("the raft actor tells ingress that it has taken proposals", () => {
     raft.toIngress.length = 0;
   });
 
-  it("at the next tick, since their results mostly come sooner and say so as well", async () => {
+  it("at the next tick, since their results usually arrive sooner and imply acceptance", async () => {
     await raft.turn(propose(1));
     await raft.turn(propose(2));
     expect(raft.toIngress).to.deep.equal([]);
@@ -31,7 +31,7 @@ describe("the raft actor tells ingress that it has taken proposals", () => {
     ]);
   });
 
-  it("before anything else that it says: of a later term they must have been heard before it begins", async () => {
+  it("before any other message, so that they arrive before a later term is announced", async () => {
     const { currentTerm: term } = raft.core;
     await raft.turn(propose(1));
     await raft.hear({ kind: "heartbeatRequest", from: "n3", to: "n1", term: term + 1, readRound: 0, leaderCommit: 0 });

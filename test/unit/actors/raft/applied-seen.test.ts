@@ -21,8 +21,8 @@ function appliesOf(raft: SteppedRaft): Apply[] {
   return raft.toStore.filter((message) => message.kind === "apply");
 }
 
-describe("a raft actor and the state that the board shows", () => {
-  it("takes note of it at its next turn, whatever that is for, and awaits no word of plain commands", async () => {
+describe("a raft actor and the applied index in the shared counters", () => {
+  it("reads it at its next step of any kind, and requests no notification for plain commands", async () => {
     const raft = await SteppedRaft.start(snapshotAt(5));
     await raft.hear(appendOf([command(6), command(7)], 7));
     expect(appliesOf(raft).map(({ firstIndex, awaited }) => ({ firstIndex, awaited }))).to.deep.equal([
@@ -35,7 +35,7 @@ describe("a raft actor and the state that the board shows", () => {
     expect(raft.core.applying.bytes).to.equal(0);
   });
 
-  it("awaits word of a change of members, which counts when it is applied", async () => {
+  it("requests a notification for a membership change, which takes effect when applied", async () => {
     const raft = await SteppedRaft.start(snapshotAt(5));
     const change = { steps: [{ kind: "remove", nodeId: "n3" } as const], transition: "auto" } as const;
     await raft.hear(appendOf([{ kind: "configuration", term: 1, index: 6, time: 0, change }], 6));
@@ -44,7 +44,7 @@ describe("a raft actor and the state that the board shows", () => {
     expect(raft.core.configuration.voters).to.deep.equal(["n1", "n2"]);
   });
 
-  it("tells ingress that it has the configuration of an index only after it has sent that", async () => {
+  it("confirms the configuration as of an index to ingress only after sending it", async () => {
     const raft = await SteppedRaft.start(snapshotAt(5));
     const change = { steps: [{ kind: "remove", nodeId: "n3" } as const], transition: "auto" } as const;
     await raft.hear(appendOf([{ kind: "configuration", term: 1, index: 6, time: 0, change }], 6));
@@ -59,7 +59,7 @@ describe("a raft actor and the state that the board shows", () => {
     expect(rest).to.deep.equal([{ kind: "configurationShown", appliedIndex: 6 }]);
   });
 
-  it("awaits word when half of what may be under way is", async () => {
+  it("requests a notification at half of the in-flight limit", async () => {
     const raft = await SteppedRaft.start(snapshotAt(5));
     const bytes = raft.core.options.applyingBytesMax / 4;
     for (const index of [6, 7, 8]) {
@@ -68,7 +68,7 @@ describe("a raft actor and the state that the board shows", () => {
     expect(appliesOf(raft).map(({ awaited }) => awaited)).to.deep.equal([false, true, true]);
   });
 
-  it("awaits word when the next entry has no room beside what is under way", async () => {
+  it("requests a notification when the next entry would exceed the in-flight limit", async () => {
     const raft = await SteppedRaft.start(snapshotAt(5));
     const { applyingBytesMax } = raft.core.options;
     const small = { ...command(6), command: new Uint8Array(applyingBytesMax / 4) } as Entry;
@@ -81,7 +81,7 @@ describe("a raft actor and the state that the board shows", () => {
     expect(raft.core.applying.awaitedFrom, "it is read back").to.equal(7);
   });
 
-  it("does not follow it while a snapshot is installed: the core hears of that by its own message", async () => {
+  it("ignores it during a snapshot install, which the core learns of by a message", async () => {
     const raft = await SteppedRaft.start(snapshotAt(5));
     const snapshot = snapshotAt(9);
     await raft.hear({ kind: "installSnapshotRequest", from: "n2", to: "n1", term: 1, snapshot });
@@ -92,7 +92,7 @@ describe("a raft actor and the state that the board shows", () => {
     expect(raft.core.log.appliedIndex).to.equal(9);
   });
 
-  it("hands on with what follows while nobody waits, and at once when somebody does or nothing follows", async () => {
+  it("batches entries with later ones, unless a request waits or nothing follows", async () => {
     const raft = await SteppedRaft.start(snapshotAt(5));
     await raft.hear(appendOf([command(6), command(7), command(8)], 6));
     expect(appliesOf(raft)).to.have.length(0);

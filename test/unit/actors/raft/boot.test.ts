@@ -31,7 +31,7 @@ function state(appliedIndex: number, appliedTerm: number): StoreOpened {
 
 const seen = { nowMs: 0, appliedIndex: 0, applySteps: 0, stateAwaited: false, leases: 0, logAllowanceBytes: 0 };
 
-describe("what log and state found on disk", () => {
+describe("booting from the log and state on disk", () => {
   it("boots when the state stands at an entry of the log, or at its start", () => {
     for (const [index, term] of [
       [10, 1],
@@ -48,12 +48,12 @@ describe("what log and state found on disk", () => {
     expect(bootFrom(empty, state(0, 0)).kind).to.equal("ready");
   });
 
-  it("asks for the snapshot that the log names when the log starts above the state", () => {
+  it("requests the log's snapshot when the log starts above the state", () => {
     expect(bootFrom(log, state(9, 1))).to.deep.equal({ kind: "install", snapshot });
     expect(bootFrom(log, state(0, 0))).to.deep.equal({ kind: "install", snapshot });
   });
 
-  it("begins only once it is known where this node is reached, so that nobody is told of port 0", () => {
+  it("starts only once the node's addresses are known, so that port 0 is never advertised", () => {
     const config = configOf("n1", true);
     const unknown = { ...config.addresses, httpAdvertise: "127.0.0.1:0" };
     const actor = createRaftActor({ ...config, addresses: unknown });
@@ -69,7 +69,7 @@ describe("what log and state found on disk", () => {
     expect(entries).to.contain("127.0.0.1:8").and.to.contain("127.0.0.1:9");
   });
 
-  it("begins after that snapshot is installed, and tells the store then which one the log names", () => {
+  it("starts after that snapshot is installed, and then tells the store which snapshot the log names", () => {
     const actor = createRaftActor(configOf("n1", false));
     const opened = [
       { kind: "fromLog", message: log },
@@ -84,7 +84,7 @@ describe("what log and state found on disk", () => {
     });
     expect(actor.core?.log.appliedIndex).to.equal(12);
 
-    // One that was begun before the installation, and is done after it.
+    // A snapshot that started before the install and finished after it.
     const older = { ...snapshot, lastIncludedIndex: 9, lastIncludedTerm: 1 };
     const taken = { kind: "fromStore", message: { kind: "snapshotTaken", snapshot: older, bytes: 7 } } as const;
     expect(turn(actor, [taken], seen).toLog).to.deep.equal([]);

@@ -8,8 +8,8 @@ import {
   onReadGranted,
 } from "../../../../src/actors/raft/freshness.ts";
 
-describe("how fresh this node is", () => {
-  it("is the moment of the ask, once its read index is applied", () => {
+describe("a node's freshness", () => {
+  it("is the time of the request, once its read index is applied", () => {
     const freshness = createFreshness();
     onReadAsked(freshness, 1, 100);
     onReadGranted(freshness, { readId: 1, readIndex: 7 });
@@ -19,7 +19,7 @@ describe("how fresh this node is", () => {
     expect(freshness.freshAtMs).to.equal(100);
   });
 
-  it("takes the newest of several asks that are applied", () => {
+  it("uses the newest of several applied requests", () => {
     const freshness = createFreshness();
     for (const [readId, askedAtMs, readIndex] of [
       [1, 100, 5],
@@ -35,7 +35,7 @@ describe("how fresh this node is", () => {
     expect(freshness.freshAtMs).to.equal(120);
   });
 
-  it("never goes back when an older ask is granted later", () => {
+  it("never decreases when an older request is granted later", () => {
     const freshness = createFreshness();
     onReadAsked(freshness, 1, 100);
     onReadAsked(freshness, 2, 200);
@@ -45,7 +45,7 @@ describe("how fresh this node is", () => {
     expect(freshness.freshAtMs).to.equal(200);
   });
 
-  it("learns nothing from an ask that was given up", () => {
+  it("is not changed by an abandoned request", () => {
     const freshness = createFreshness();
     onReadAsked(freshness, 1, 100);
     onReadGivenUp(freshness, 1);

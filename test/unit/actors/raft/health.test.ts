@@ -43,7 +43,7 @@ describe("the health of members, as the leader sees it", () => {
     expect(follower.health).to.deep.equal([]);
   });
 
-  it("has no fault when a voter is away for a few seconds under writes", async () => {
+  it("has no fault when a voter is down for a few seconds under writes", async () => {
     cluster.setDown("n2", true);
     await answered(cluster, leader, put("a", "1"));
     await passWithoutFault(45);
@@ -81,7 +81,7 @@ describe("the health of members, as the leader sees it", () => {
     expect(await answered(cluster, leader, removal("n3"))).to.include({ kind: "done" });
   });
 
-  it("keeps the sound follower while the other one is stalled, also without writes", async () => {
+  it("does not let the healthy follower be removed while the other is stalled, even without writes", async () => {
     follower.setStalled(true);
     await cluster.until("fault", () => faults().length > 0);
     expect(faults()).to.deep.equal(["n2 stalled"]);
@@ -97,7 +97,7 @@ describe("the health of members, as the leader sees it", () => {
   });
 });
 
-describe("the health of members below level 5", () => {
+describe("the health of members below cluster version 5", () => {
   it("is not reported, because an older leader cannot parse the report", async () => {
     const cluster = new SteppedCluster();
     const config = configOf("n1", true);

@@ -8,7 +8,7 @@ function entryAt(index: number, commandBytes: number): Entry {
 }
 
 describe("packed runs", () => {
-  it("are packed once, while they are remembered", () => {
+  it("are packed once while they are cached", () => {
     const runs = new PackedRuns({ runsMax: 2, bytesMax: 1e6 });
     const entries = [1, 2, 3].map((index) => [entryAt(index, 10)]);
     const [first, second, third] = entries.map((run) => runs.pack(run));
@@ -38,7 +38,7 @@ describe("packed runs", () => {
     expect(runs.pack(begun)).to.equal(ofBegun);
   });
 
-  it("count a run that is packed anew in place of the old one", () => {
+  it("count a run that is packed again in place of the old one", () => {
     const runs = new PackedRuns({ runsMax: 256, bytesMax: 2500 });
     const kept = [entryAt(1, 1000)];
     const bytes = runs.pack(kept);

@@ -16,7 +16,7 @@ import { decodePacked } from "../../../../src/storage/format/entries.ts";
 import { configOf } from "../../../support/actors/stepped-cluster.ts";
 import { untilTrue } from "../../../support/until.ts";
 
-/** What surrounds the raft actor of a new node: a log and a store that do at once what they are asked. */
+/** A mock log and store for the raft actor of a new node. Both complete every request at once. */
 class Surroundings {
   readonly board: Board = new Board(createBoardMemory());
   readonly lines: string[] = [];
@@ -99,7 +99,7 @@ function sumOf(counts: readonly number[]): number {
 }
 
 describe("the raft actor on its thread", () => {
-  it("shows that it has started, who leads, and how long the store takes", async () => {
+  it("publishes that it has started, the leader, and the store's latency", async () => {
     const around = new Surroundings(await freePort());
     const runner = new RaftRunner(around.context, monotonicMs);
     try {

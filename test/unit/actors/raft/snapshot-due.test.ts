@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { SteppedRaft, snapshotAt } from "../../../support/actors/stepped-raft.ts";
 
-/** Whether a log of that size makes raft ask for a snapshot. */
+/** Whether raft requests a snapshot at this log size. */
 async function asksAt(raft: SteppedRaft, bytes: number): Promise<boolean> {
   const before = raft.toStore.length;
   await raft.turn({ kind: "fromLog", message: { kind: "size", bytes } });
@@ -31,12 +31,12 @@ describe("the next snapshot", () => {
     expect(await isAsked(bound + 1)).to.equal(true);
     expect(await isAsked(2 * bound), "one is under way").to.equal(false);
     await made(6);
-    // What is kept for followers is above the bound by itself.
+    // The entries kept for followers exceed the bound by themselves.
     expect(await isAsked(1.5 * bound)).to.equal(false);
     expect(await isAsked(2 * bound)).to.equal(false);
     expect(await isAsked(2 * bound + 1)).to.equal(true);
     await made(7);
-    // They have become small.
+    // The entries kept for followers are now small.
     expect(await isAsked(0.1 * bound)).to.equal(false);
     expect(await isAsked(bound)).to.equal(false);
     expect(await isAsked(bound + 1)).to.equal(true);
@@ -70,7 +70,7 @@ describe("the next snapshot", () => {
     expect(await requestsAfter(5)).to.deep.equal(replacement);
   });
 
-  it("waits until the log exceeds its allowance, unless a bound was asked for", async () => {
+  it("waits until the log exceeds its allowance, unless a bound is configured", async () => {
     for (const usesLogAllowance of [true, false]) {
       const raft = await SteppedRaft.start(snapshotAt(5));
       Object.assign(raft.state.config, { usesLogAllowance });

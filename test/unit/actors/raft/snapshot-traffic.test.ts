@@ -6,13 +6,13 @@ import { snapshotAt } from "../../../support/actors/stepped-raft.ts";
 
 const bytes = new Uint8Array(10);
 
-/** What a promise has come to by now. */
+/** The promise's value, or "waits" if it is still pending. */
 async function soFar<T>(promise: Promise<T>): Promise<T | "waits"> {
   return Promise.race([promise, Promise.resolve("waits" as const)]);
 }
 
 describe("snapshot chunks that pass through the raft thread", () => {
-  it("that are read are those of the snapshot and the offset that were asked for", async () => {
+  it("are read for the requested snapshot and offset", async () => {
     const traffic = new SnapshotTraffic(() => undefined);
     const reading = traffic.reader("n2", snapshotAt(9))(0);
     const chunk: SnapshotChunk = {
@@ -32,7 +32,7 @@ describe("snapshot chunks that pass through the raft thread", () => {
     expect(await reading).to.deep.equal({ bytes, last: false });
   });
 
-  it("that are stored are answered by their own verdict", async () => {
+  it("each get their own result when they are stored", async () => {
     const traffic = new SnapshotTraffic(() => undefined);
     const from = "n2";
     const chunk = { from, snapshot: snapshotAt(9), offset: 20, bytes, last: true };

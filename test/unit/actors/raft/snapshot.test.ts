@@ -63,7 +63,7 @@ describe("a raft actor that sends snapshots", () => {
   const kindOfN3 = (raft: SteppedRaft): string | undefined => progressOf(raft.core).find(({ id }) => id === "n3")?.kind;
 
   for (const delivered of [false, true]) {
-    it(`takes the end of a replaced transfer, delivered: ${delivered}, for nothing of the newest`, async () => {
+    it(`ignores the end of a replaced transfer, delivered: ${delivered}, for the newest one`, async () => {
       const raft = await SteppedRaft.start(snapshotAt(5));
       const first = await sending(raft);
       await raft.hear(heartbeatOf(raft.core.currentTerm + 1));

@@ -22,7 +22,7 @@ describe("disks that fill up", () => {
   };
   const everywhere = (code: string): string[] => nodes.map(() => code);
 
-  it("refuse new data on every node when the leader's is one, and take it again when there is room", async () => {
+  it("reject new data on every node when the leader's disk is full, and accept it again when space is freed", async () => {
     nodes[0]?.haveRoom("scarce");
     await cluster.settle();
     expect(await codes()).to.deep.equal(everywhere("STORAGE_FULL"));
@@ -33,7 +33,7 @@ describe("disks that fill up", () => {
     for (const { space } of nodes) expect(space.short).to.deep.equal([]);
   });
 
-  it("refuse nothing when the others are a quorum, and say who is short", async () => {
+  it("reject nothing when the other nodes form a quorum, and report the node that is low on space", async () => {
     nodes[2]?.haveRoom("none");
     await cluster.settle();
     const [first, second] = nodes;
@@ -44,13 +44,13 @@ describe("disks that fill up", () => {
       expect(space).to.deep.include({ refusing: false, short: [{ id: "n3", room: "none" }] });
   });
 
-  it("refuse new data when those with room are no quorum", async () => {
+  it("reject new data when the nodes with free space are no quorum", async () => {
     for (const node of nodes.slice(1)) node.haveRoom("scarce");
     await cluster.settle();
     expect(await codes()).to.deep.equal(everywhere("STORAGE_FULL"));
   });
 
-  it("are known to a leader that was elected since, and forgotten with a member that is gone", async () => {
+  it("are known to a newly elected leader, and forgotten when the member is gone", async () => {
     for (const node of nodes.slice(1)) node.haveRoom("scarce");
     await cluster.settle();
     cluster.setDown("n1", true);

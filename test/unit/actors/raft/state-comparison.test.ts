@@ -40,7 +40,7 @@ describe("states compared by the leader", () => {
     await cluster.until(`answer to ${request.kind}`, () => node.answers.has(requestId));
   }
 
-  /** Until the next entry is marked, that entry, and until all have compared. */
+  /** Advances to the next entry at which the state is hashed, and waits until the hashes are compared. */
   async function nextMark(node: SteppedNode): Promise<void> {
     await cluster.pass(markPeriodMs / tickMs);
     await answered(node, put("mark", "x"));
@@ -51,7 +51,7 @@ describe("states compared by the leader", () => {
 
   const alarmsOf = (node: SteppedNode): unknown[] => node.alarms.map(({ nodes }) => nodes.join(" "));
 
-  it("are the same: every mark of every member is held against the leader's, and nothing is raised", async () => {
+  it("raise no alarm when every member's state hashes match the leader's", async () => {
     for (let mark = 0; mark < 3; mark++) await nextMark(leader);
     const { own, heard } = leader.comparison;
     expect(own.length).to.be.at.least(3);
@@ -60,7 +60,7 @@ describe("states compared by the leader", () => {
     for (const node of cluster.nodes.values()) expect(node.alarms).to.deep.equal([]);
   });
 
-  it("raise an alarm, at the leader, once a value that one node has alone shows in its hash", async () => {
+  it("raise an alarm on the leader once a divergent value affects a node's hash", async () => {
     await answered(leader, put("a", "1"));
     await nextMark(leader);
     cluster.nodes.get("n3")?.alter("a", "2");
@@ -79,7 +79,7 @@ describe("states compared by the leader", () => {
     });
   });
 
-  it("stop nobody, and end the alarm when the state was made anew from the log", async () => {
+  it("stop no node, and clear the alarm once the state is rebuilt from the log", async () => {
     await answered(leader, put("a", "1"));
     cluster.nodes.get("n3")?.alter("a", "2");
     await answered(leader, put("a", "3"));
@@ -93,7 +93,7 @@ describe("states compared by the leader", () => {
     expect(alarmsOf(leader)).to.deep.equal([]);
   });
 
-  it("are compared by the next leader in its turn, and no more by the one before", async () => {
+  it("are compared by the next leader, and no longer by the former one", async () => {
     await answered(leader, put("a", "1"));
     leader.alter("a", "2");
     await answered(leader, put("a", "3"));
@@ -109,7 +109,7 @@ describe("states compared by the leader", () => {
     expect(alarmsOf(successor)).to.deep.equal([`${successor.id} n1`]);
   });
 
-  it("are compared also with a member that applies them later", async () => {
+  it("are also compared for a member that applies entries later", async () => {
     for (const late of ["n2", "n3"]) {
       cluster.setDown(late, true);
       await nextMarkWithout(late);

@@ -4,7 +4,7 @@ import { SteppedCluster, tickMs } from "../../../support/actors/stepped-cluster.
 import { answered, put, read, threeVoters } from "../../../support/actors/three-voters.ts";
 
 describe("nodes stepped without threads, sockets or time", () => {
-  it("make a cluster of one node, which others join", async () => {
+  it("form a cluster of one node, which others join", async () => {
     const { cluster, nodes } = await threeVoters();
     for (const node of nodes) {
       expect(await answered(cluster, node, put(`by-${node.id}`, "hello"))).to.deep.include({ kind: "applied" });
@@ -12,7 +12,7 @@ describe("nodes stepped without threads, sockets or time", () => {
     await cluster.until("agreement", () => nodes.every((node) => node.read("by-n3") === "hello"));
   });
 
-  it("answer a linearizable read on a follower only with the state that it must see", async () => {
+  it("serve a linearizable read on a follower only once the required state is applied", async () => {
     const { cluster, nodes } = await threeVoters();
     const [leader, follower] = nodes;
     if (leader === undefined || follower === undefined) throw new RangeError("three nodes");
@@ -21,7 +21,7 @@ describe("nodes stepped without threads, sockets or time", () => {
     expect(follower.read("a")).to.equal("1");
   });
 
-  it("propose again, and apply once, what a lost leader had accepted and nobody has", async () => {
+  it("propose again, and apply once, a write that a lost leader accepted but did not replicate", async () => {
     const { cluster, nodes } = await threeVoters();
     const [leader, other] = nodes;
     if (leader === undefined || other === undefined) throw new RangeError("three nodes");
@@ -37,11 +37,11 @@ describe("nodes stepped without threads, sockets or time", () => {
     await cluster.until("agreement", () => nodes.every((node) => node.read("lost") === "by the first"));
   });
 
-  it("tell the leader's store of a tick only when the next has come: what is stamped with it may be as young", async () => {
+  it("send a tick's time to the leader's store only at the next tick, since entries stamped with it may be that recent", async () => {
     const cluster = new SteppedCluster();
     const node = await cluster.start("n1", true);
     await cluster.until("leader", () => cluster.leader() !== undefined);
-    // Without a lease, it is told each second only.
+    // Without a lease, the store gets the time only once a second.
     await answered(cluster, node, { kind: "write", redirect: false, operation: { kind: "leaseGrant", ttlMs: 60_000 } });
     await cluster.pass(3);
     await cluster.settle();
@@ -53,7 +53,7 @@ describe("nodes stepped without threads, sockets or time", () => {
     expect(node.timeTold).to.equal(stamp);
   });
 
-  it("come back from a crash with all that was acknowledged", async () => {
+  it("recover all acknowledged writes after a crash", async () => {
     const { cluster, nodes } = await threeVoters();
     const [first] = nodes;
     if (first === undefined) throw new RangeError("three nodes");

@@ -22,7 +22,7 @@ describe("a busy leader whose commits need only n2", () => {
     }
   }
 
-  /** The appends with entries since the last call: to whom, and how many. */
+  /** The appends with entries since the last call: their receivers and entry counts. */
   function sent(): string {
     const appends = raft.toPeers.splice(0).filter((message) => message.kind === "appendEntriesRequest");
     return appends.flatMap(({ to, entries }) => (entries.length > 0 ? [`${to}:${entries.length}`] : [])).join(" ");
@@ -59,7 +59,7 @@ describe("a busy leader whose commits need only n2", () => {
     expect(sent()).to.equal("n3:1");
   });
 
-  it("sends what has gathered at a tick, and defers nothing once writes are rare", async () => {
+  it("sends deferred entries at a tick, and defers nothing once writes are rare", async () => {
     await commit(2);
     await raft.turn({ kind: "tick" });
     await commit(1);
@@ -102,7 +102,7 @@ describe("a leader with many reads that only n2 has to confirm", () => {
   const confirm = (from: string, readRound = raft.core.reads.round) =>
     raft.hear({ kind: "heartbeatResponse", ...envelope(from), readRound });
   const isGranted = () => raft.toIngress.flat().some((each) => each.kind === "readGranted" && each.readId === readId);
-  /** Who has got heartbeats since the last call. */
+  /** The receivers of heartbeats since the last call. */
   const asked = () => raft.toPeers.splice(0).flatMap(({ kind, to }) => (kind === "heartbeatRequest" ? [to] : []));
 
   beforeEach(async () => {
@@ -117,7 +117,7 @@ describe("a leader with many reads that only n2 has to confirm", () => {
     await ask();
   });
 
-  it("does not ask n3", async () => {
+  it("does not contact n3", async () => {
     expect(isGranted()).to.equal(false);
     await confirm("n2");
     expect(isGranted()).to.equal(true);
@@ -125,7 +125,7 @@ describe("a leader with many reads that only n2 has to confirm", () => {
     expect(asked()).to.deep.equal(["n2"]);
   });
 
-  it("asks n3 after one deferral when n2 falls silent, and at once from then on", async () => {
+  it("contacts n3 after one deferral when n2 falls silent, and at once from then on", async () => {
     expect(raft.state.isDeferring).to.equal(true);
     await raft.turn({ kind: "deferralOver" });
     expect(asked()).to.deep.equal(["n2", "n3"]);
@@ -135,12 +135,12 @@ describe("a leader with many reads that only n2 has to confirm", () => {
     expect(asked()).to.deep.equal(["n3"]);
   });
 
-  it("does not take an earlier answer of n3 for the round that it was not sent", async () => {
+  it("does not count an earlier response of n3 for a round that it was not sent", async () => {
     await confirm("n3", raft.core.reads.round - 1);
     expect(isGranted()).to.equal(false);
   });
 
-  it("asks n3 at once when the connection of n2 is reset", async () => {
+  it("contacts n3 at once when the connection of n2 is reset", async () => {
     await raft.turn({ kind: "peerDisconnected", peer: "n2" });
     expect(asked()).to.deep.equal(["n2", "n3"]);
   });

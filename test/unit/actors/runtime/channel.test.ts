@@ -14,7 +14,7 @@ function edgePair(): { board: Board; raft: Edge<unknown, unknown>; log: Edge<unk
   };
 }
 
-describe("an edge", () => {
+describe("a channel", () => {
   it("carries frames of messages in order, bytes included", async () => {
     const { raft, log } = edgePair();
     const seen: unknown[] = [];
@@ -45,7 +45,7 @@ describe("an edge", () => {
     expect(seen).to.deep.equal(sent);
   });
 
-  it("counts the frames that are sent, and those that the other side has taken", async () => {
+  it("counts frames sent and frames received", async () => {
     const { board, raft, log } = edgePair();
     raft.send([1]);
     raft.send([2]);

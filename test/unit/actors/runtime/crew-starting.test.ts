@@ -3,8 +3,8 @@ import { describe, it } from "mocha";
 import { Crew } from "../../../../src/actors/runtime/threads.ts";
 import { untilTrue } from "../../../support/until.ts";
 
-describe("a crew that is terminated while it starts", () => {
-  it("lets each thread exit between two tasks", async () => {
+describe("actor threads that are terminated during startup", () => {
+  it("each exit between two tasks", async () => {
     const exits = new Int32Array(new SharedArrayBuffer(4));
     const actor = { entry: new URL("./support/starting-worker.js", import.meta.url), config: exits };
     const begun: string[] = [];

@@ -8,7 +8,7 @@ describe("the flags of a node's threads", () => {
     expect(threadFlags(["--max-old-space-size=4096", "--import", "./a.mjs", "-e", "1"])).to.equal(undefined);
   });
 
-  it("are those that a thread can be given, when the program came as text of a type", () => {
+  it("omit --input-type and the like when the program is given as text", () => {
     const flags = [
       "--input-type=module",
       "--max-old-space-size=4096",

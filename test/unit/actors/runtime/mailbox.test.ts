@@ -17,7 +17,7 @@ function turnsOf(inputsPerTurnMax: number, inputs: readonly number[], turnsWante
   });
 }
 
-/** A pump whose thread has slept since it was made. */
+/** A mailbox whose thread has slept since the mailbox was created. */
 async function wokenPump() {
   const turns: (readonly string[])[] = [];
   const pump = new Pump<string>((inputs) => turns.push(inputs), { inputsPerTurnMax: 10 });
@@ -26,8 +26,8 @@ async function wokenPump() {
   return { pump, turns };
 }
 
-describe("the pump", () => {
-  it("takes one prompt turn after a sleep, and gathers from then on", async () => {
+describe("the mailbox", () => {
+  it("runs one immediate step after a sleep, and batches from then on", async () => {
     const { pump, turns } = await wokenPump();
     pump.push("a", "prompt");
     pump.push("b", "prompt");
@@ -41,7 +41,7 @@ describe("the pump", () => {
     expect(turns.slice(1)).to.deep.equal([["c", "d"]]);
   });
 
-  it("lets no prompt input take a tick along before the sockets are read", async () => {
+  it("does not let an immediate input process a tick before the sockets are read", async () => {
     const { pump, turns } = await wokenPump();
     pump.push("tick");
     pump.push("proposal", "prompt");
@@ -51,15 +51,15 @@ describe("the pump", () => {
     expect(turns).to.deep.equal([["tick", "proposal"]]);
   });
 
-  it("steps through all that came in one round together, in order", async () => {
+  it("processes all inputs of one event-loop iteration in one step, in order", async () => {
     expect(await turnsOf(100, [1, 2, 3], 1)).to.deep.equal([[1, 2, 3]]);
   });
 
-  it("leaves what exceeds a turn for the next ones", async () => {
+  it("leaves inputs beyond a step's limit for later steps", async () => {
     expect(await turnsOf(2, [1, 2, 3, 4, 5], 3)).to.deep.equal([[1, 2], [3, 4], [5]]);
   });
 
-  it("never steps inside the caller's own event", () => {
+  it("never runs a step inside the caller's event", () => {
     let stepped = false;
     const pump = new Pump<number>(
       () => {
@@ -72,7 +72,7 @@ describe("the pump", () => {
     pump.stop();
   });
 
-  it("steps at once through what is finished, with all that waits", async () => {
+  it("runs a step at once for a completion, together with all queued inputs", async () => {
     const turns: (readonly number[])[] = [];
     const pump = new Pump<number>((inputs) => turns.push(inputs), { inputsPerTurnMax: 3 });
     pump.push(1);
@@ -85,7 +85,7 @@ describe("the pump", () => {
     expect(turns).to.have.length(1);
   });
 
-  it("drops what waits when it is stopped, and takes no more", async () => {
+  it("drops queued inputs when stopped, and accepts no more", async () => {
     const pump = new Pump<number>(() => expect.fail("a stopped pump steps"), { inputsPerTurnMax: 1 });
     pump.push(1);
     pump.stop();
@@ -94,7 +94,7 @@ describe("the pump", () => {
     await new Promise(setImmediate);
   });
 
-  it("begins no turn for what is patient, and takes it with the next one", async () => {
+  it("starts no step for a deferred input, and includes it in the next step", async () => {
     const turns: (readonly string[])[] = [];
     let onTurn: () => void = () => undefined;
     const pump = new Pump<string>(

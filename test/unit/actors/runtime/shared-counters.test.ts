@@ -9,8 +9,8 @@ import {
   histogramBounds,
 } from "../../../../src/actors/runtime/shared-counters.ts";
 
-describe("the board", () => {
-  it("shows to every reader of its memory what one writer wrote", () => {
+describe("shared counters", () => {
+  it("make a writer's values visible to every reader of the memory", () => {
     const writer = new Board(createBoardMemory());
     const reader = new Board(writer.memory);
     writer.set("commitIndex", 2 ** 53 - 1);
@@ -20,7 +20,7 @@ describe("the board", () => {
     expect(reader.get("logSyncs")).to.equal(5);
   });
 
-  it("keeps every cell and every histogram apart", () => {
+  it("keep cells and histograms separate", () => {
     const board = new Board(createBoardMemory());
     for (const [position, cell] of boardCells.entries()) board.set(cell, position + 1);
     for (const [position, histogram] of boardHistograms.entries()) {
@@ -34,13 +34,13 @@ describe("the board", () => {
     }
   });
 
-  it("refuses a name that it does not have", () => {
+  it("reject an unknown name", () => {
     const board = new Board(createBoardMemory());
     expect(() => board.get("nonsense" as "term")).to.throw(RangeError, "nonsense");
   });
 });
 
-describe("the buckets of a distribution", () => {
+describe("histogram buckets", () => {
   it("have two ticks as an exact bound", () => {
     expect(histogramBounds).to.include(200_000);
   });
@@ -51,7 +51,7 @@ describe("the buckets of a distribution", () => {
     }
   });
 
-  it("take a bound itself into the bucket below it, and what is above all into the last", () => {
+  it("include their upper bound, and the last holds all larger values", () => {
     const at = histogramBounds.indexOf(200_000);
     expect(bucketOf(200_000)).to.equal(at);
     expect(bucketOf(200_001)).to.equal(at + 1);

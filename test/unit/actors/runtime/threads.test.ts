@@ -21,8 +21,8 @@ function crewWith(failures: Partial<Record<ActorName, "start" | "message">>, hea
   });
 }
 
-describe("the crew of a node", () => {
-  it("starts four threads that reach main over the control plane, and stops them in order", async () => {
+describe("the actor threads of a node", () => {
+  it("start, reach the main thread over the control plane, and stop in order", async () => {
     const heard: ActorName[] = [];
     const crew = crewWith({}, heard);
     await crew.started();
@@ -30,7 +30,7 @@ describe("the crew of a node", () => {
     await crew.stop(["ingress", "raft", "store", "log"], 1_000);
   });
 
-  it("names the actor that could not start, and why", async () => {
+  it("report which actor could not start, and why", async () => {
     const crew = crewWith({ store: "start" });
     const failure: unknown = await crew.started().then(
       () => null,
@@ -41,7 +41,7 @@ describe("the crew of a node", () => {
     await crew.terminate();
   });
 
-  it("names the actor that failed later", async () => {
+  it("report which actor failed later", async () => {
     const crew = crewWith({ log: "message" });
     const end = await crew.firstEnd;
     expect(end.actor).to.equal("log");
@@ -49,7 +49,7 @@ describe("the crew of a node", () => {
     await crew.terminate();
   });
 
-  it("names the actor whose thread was ended from outside", async () => {
+  it("report which actor's thread was terminated from outside", async () => {
     const crew = crewWith({});
     await crew.started();
     crew.crash("raft");

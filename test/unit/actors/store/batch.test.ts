@@ -11,7 +11,7 @@ import { applyMessage, bytes, command, metadata, origin, put, putAll, Stepped } 
 const all: Operation = { kind: "deleteRange", range: { from: new Uint8Array(0), to: null } };
 
 describe("commands that need rows in order", () => {
-  it("wait for them, in their place among the others, and see what those before them did", async () => {
+  it("wait for the rows, keep their order, and see the effects of earlier commands", async () => {
     const store = new Stepped();
     store.raft(applyMessage([putAll(1, 20)]));
     await store.settle();
@@ -31,7 +31,7 @@ describe("commands that need rows in order", () => {
     expect(store.state.meta).to.include({ appliedIndex: 6, revision: 5 });
   });
 
-  it("let nothing be written while their rows are read", async () => {
+  it("block writes while their rows are read", async () => {
     const store = new Stepped();
     const { tasks, write } = store.raft(applyMessage([command(all, 1)]));
     expect(tasks.map(({ kind }) => kind)).to.deep.equal(["readRows"]);
@@ -53,7 +53,7 @@ describe("commands that need rows in order", () => {
     expect(store.effects.write).to.equal(null);
   });
 
-  it("have the rows of leases that end together read together", async () => {
+  it("read the rows of leases that expire together in one task", async () => {
     const store = new Stepped();
     const grant: Operation = { kind: "leaseGrant", ttlMs: 1000 };
     const leased: Operation = {
@@ -73,7 +73,7 @@ describe("commands that need rows in order", () => {
   });
 });
 
-describe("commands of tokens", () => {
+describe("commands with a token", () => {
   const grant: Operation = { kind: "leaseGrant", ttlMs: 1000 };
 
   function leased(leaseId: number, key: string): Operation {
@@ -86,7 +86,7 @@ describe("commands of tokens", () => {
     return { kind: "command", index, term: 1, time: index, command: sent };
   }
 
-  /** With a token that may write what begins with `a`, and what `operations` do after it. */
+  /** A store with a token that may write the prefix `a`, after applying `operations`. */
   async function prepared(...operations: Operation[]): Promise<Stepped> {
     const store = new Stepped();
     const rights = { read: [], write: [bytes("a")], observe: false, admin: false };
@@ -97,10 +97,10 @@ describe("commands of tokens", () => {
     return store;
   }
 
-  it("have what they ask of their leases read together", async () => {
+  it("read the rows for their lease checks together", async () => {
     const store = await prepared(grant, grant, leased(256, "a1"), leased(384, "b1"));
     const { tasks } = store.raft(applyMessage([keepAlive(256, 6), keepAlive(384, 7), keepAlive(256, 8)]));
-    // Before and behind what the token may write, of both leases.
+    // For each of the two leases: the ranges before and after the token's prefix.
     expect(tasks.map((task) => task.kind === "readRows" && task.wanted.length)).to.deep.equal([4]);
     const told = await store.settle();
     const kinds = told.flatMap((message) =>
@@ -128,7 +128,7 @@ describe("commands of tokens", () => {
 describe("a large command", () => {
   const many = 5000;
 
-  it("is executed over many turns, in which others are served, and written and shown as one batch", async () => {
+  it("is executed over many steps that also serve others, and is written and published as one batch", async () => {
     const store = new Stepped();
     const begun = store.raft(applyMessage([putAll(1, many)]));
     expect(begun).to.deep.include({ tasks: [{ kind: "rest" }], working: true, write: null });
@@ -163,7 +163,7 @@ describe("a large command", () => {
     expect(store.state.meta).to.include({ revision: 4, stateHash: 0 });
   });
 
-  it("is given up for a snapshot that has it", () => {
+  it("is abandoned for a snapshot that includes it", () => {
     const store = new Stepped();
     store.raft(applyMessage([putAll(1, many)]));
     const snapshot = metadata(9);
@@ -171,7 +171,7 @@ describe("a large command", () => {
     expect(store.step({ kind: "rested" })).to.deep.include({ tasks: [{ kind: "build", snapshot }], write: null });
   });
 
-  it("lets history go that was planned to go meanwhile, with the next batch", async () => {
+  it("postpones history drops that were planned meanwhile to the next batch", async () => {
     const store = new Stepped();
     store.raft(applyMessage([put(1, "a", "1"), put(2, "a", "2")]));
     await store.finishWrite();

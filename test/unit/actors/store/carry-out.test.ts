@@ -6,7 +6,7 @@ import type { StoreEffects } from "../../../../src/actors/store/input.ts";
 import { redoBytesMax } from "../../../../src/storage/state/redo-file.ts";
 import { applyMessage, command, origin, put, Stepped } from "./support.ts";
 
-/** What is done, in order, each with what the board shows then: pending batch / applied index. */
+/** The actions in order, each with the shared counters at that time: pending batch / applied index. */
 function carriedOut(board: Board, effects: StoreEffects): string[] {
   const done: string[] = [];
   const note = (what: string): void =>
@@ -32,7 +32,7 @@ function started() {
 }
 
 describe("a batch of the store", () => {
-  it("that a client waits for is saved, shown, told and then written", async () => {
+  it("that a client waits for is saved, published, reported and then written", async () => {
     const { board, store } = started();
     const begun = store.raft(applyMessage([put(1, "a", "1")]));
     expect(carriedOut(board, begun)).to.deep.equal(["save 1 after 0 0/0", "tell 1 1/1", "write 1/1"]);
@@ -40,7 +40,7 @@ describe("a batch of the store", () => {
     expect(board.get("pendingBatch")).to.equal(0);
   });
 
-  it("takes the place of the pending one only once that is written, and the board has said so", async () => {
+  it("replaces the pending batch only once that is written and the shared counters show it", async () => {
     const { board, store } = started();
     carriedOut(board, store.raft(applyMessage([put(1, "a", "1")])));
     expect(carriedOut(board, store.raft(applyMessage([put(2, "a", "2")])))).to.deep.equal([]);
@@ -52,14 +52,14 @@ describe("a batch of the store", () => {
     ["that no client of this node waits for", put(1, "a", "1", { origin: origin + 1 })],
     ["that is large", put(1, "a", "x".repeat(redoBytesMax))],
   ] as const) {
-    it(`${what} is told once it is written`, async () => {
+    it(`${what} is reported once it is written`, async () => {
       const { board, store } = started();
       expect(carriedOut(board, store.raft(applyMessage([entry])))).to.deep.equal(["write 0/0"]);
       expect(carriedOut(board, await store.finishWrite())).to.deep.equal(["tell 1 0/1"]);
     });
   }
 
-  it("that drops history is told once it is written", async () => {
+  it("that drops history is reported once it is written", async () => {
     const { board, store } = started();
     store.raft(applyMessage([put(1, "a", "1")]));
     await store.finishWrite();
@@ -74,7 +74,7 @@ describe("a batch of the store", () => {
     expect(carriedOut(board, both)).to.deep.equal(["write 0/0"]);
   });
 
-  it("is never told behind a later one", async () => {
+  it("is never reported after a later one", async () => {
     const { board, store } = started();
     const foreign = { origin: origin + 1 };
     store.raft(applyMessage([put(1, "a", "1", foreign)]));

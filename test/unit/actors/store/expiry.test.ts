@@ -19,13 +19,13 @@ async function withLease(): Promise<Stepped> {
   return store;
 }
 
-/** The leader's core says what time it is, and whatever its store proposes is committed at once. */
+/** Sends the leader's cluster time to the store, and commits the store's proposals at once. */
 async function at(store: Stepped, time: number, term = 1): Promise<void> {
   store.raft({ kind: "time", term, time });
   await store.settle({ time, term });
 }
 
-/** How many leases the store proposes to end once it has read those that it asks for now; 0 when it asks for none. */
+/** The number of leases that the store proposes to expire after its pending lease read. 0 if it reads none. */
 async function proposals(store: Stepped): Promise<number> {
   if (!store.effects.tasks.some(({ kind }) => kind === "readDue")) return 0;
   const { toRaft } = await store.readDue();
@@ -36,7 +36,7 @@ function holds(store: Stepped): boolean {
   return store.storage.get(leaseKey(128)) !== undefined;
 }
 
-describe("the store of a leader ends leases", () => {
+describe("the leader's store expires leases", () => {
   it("when their time is up, with their keys, in one command", async () => {
     const store = await withLease();
     store.lead(1);
@@ -49,7 +49,7 @@ describe("the store of a leader ends leases", () => {
     for (const key of ["a", "b"]) expect(store.storage.get(currentKey(bytes(key)))?.[5]).to.equal(2);
   });
 
-  it("and not while somebody keeps them alive", async () => {
+  it("but not while they are kept alive", async () => {
     const store = await withLease();
     store.lead(1);
     for (const time of [8_000, 16_000, 24_000]) {
@@ -63,17 +63,17 @@ describe("the store of a leader ends leases", () => {
     expect(holds(store)).to.equal(false);
   });
 
-  it("and not when it follows, or leads another term than the time is told of", async () => {
+  it("but not as a follower, or with a time from another term", async () => {
     const store = await withLease();
     await at(store, 50_000);
     store.raft({ kind: "leading", leading: true, term: 2 });
     await at(store, 50_000, 1);
-    // It leads term 2, and no entry of that term is applied here: it cannot know when the term began.
+    // It leads term 2 but has applied no entry of that term, so it cannot know when the term started.
     await at(store, 50_000, 2);
     expect(store.proposed).to.deep.equal([]);
   });
 
-  it("only after their whole time again when the leader is new", async () => {
+  it("only after another full ttl under a new leader", async () => {
     const store = await withLease();
     store.raft(applyMessage([{ kind: "noop", index: 4, term: 2, time: 9_000 }]));
     await store.settle();
@@ -107,7 +107,7 @@ describe("the store of a leader ends leases", () => {
     for (const time of [10_500, 11_000, 30_000]) {
       store.raft({ kind: "time", term: 1, time });
       expect(store.effects.tasks).to.deep.equal([]);
-      // What raft says of the proposal changes nothing before it is applied.
+      // Raft's acceptance changes nothing until the proposal is applied.
       store.raft({ kind: "storeProposalTaken", term: 1, lastIndex: 4 });
     }
     store.raft(applyMessage([command({ kind: "leaseExpire", leaseId: 128, renewal: 0 }, 4, 30_000)]));
@@ -115,7 +115,7 @@ describe("the store of a leader ends leases", () => {
     expect(holds(store)).to.equal(false);
   });
 
-  it("again when the proposal was refused, and when it leads anew", async () => {
+  it("again when the proposal was rejected, and in a new term as leader", async () => {
     const store = await withLease();
     store.lead(10_000);
     expect(await proposals(store)).to.equal(1);
@@ -160,7 +160,7 @@ describe("the store of a leader ends leases", () => {
     expect(store.proposedAtOnce).to.deep.equal([2, 1]);
   });
 
-  it("by one command for all, once every member can read it", async () => {
+  it("with one command for all, once every member supports it", async () => {
     const store = new Stepped();
     const raised = { ...configuration, level: 3 };
     const grants = Array.from({ length: 3 }, (_, place) => command(grant, place + 2, 0));

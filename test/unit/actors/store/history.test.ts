@@ -22,7 +22,7 @@ describe("the store's history", () => {
     expect(batch).to.be.above(30);
   });
 
-  it("stays as it is where no command says otherwise: on a follower, and without a leader", async () => {
+  it("is unchanged without a command: on a follower, and without a leader", async () => {
     const store = new Stepped(1);
     for (let index = 1; index <= 5; index++) store.raft(applyMessage([put(index, "a", "1")]));
     await store.settle();
@@ -34,7 +34,7 @@ describe("the store's history", () => {
     expect(store.state.meta.historyFrom).to.be.within(1, 4);
   });
 
-  it("is dropped only by batches after the one that compacted it was shown, and no further than that", async () => {
+  it("is dropped only after the compacting batch was published, and no further than the compaction", async () => {
     const store = new Stepped();
     const first = store.raft(applyMessage([put(1, "a", "1"), command({ kind: "compact", revision: 1 }, 2)]));
     expect(first.write?.meta).to.include({ compactedRevision: 1, historyFrom: 0 });
@@ -56,7 +56,7 @@ describe("the store's history", () => {
     expect(store.state.meta).to.include({ revision: 20, compactedRevision: 10 });
   });
 
-  it("is proposed to be compacted again when the proposal came to nothing, and not before", async () => {
+  it("gets another compaction proposal when the first has failed, and not before", async () => {
     const store = new Stepped(1);
     store.lead(1);
     store.raft(applyMessage([put(1, "a", "1")]));
@@ -72,7 +72,7 @@ describe("the store's history", () => {
     expect(await proposals()).to.equal(1);
   });
 
-  it("that has lost its chunks is a failed disk", async () => {
+  it("counts as a disk failure when its chunks are missing", async () => {
     const store = new Stepped(1);
     store.raft(applyMessage([put(1, "a", "1")]));
     await store.finishWrite();

@@ -7,13 +7,13 @@ import { applyMessage, command, put, Stepped } from "./support.ts";
 
 const bounds = { bytesMin: 10, stepBytesMax: 100, busyBytesMin: 1000 };
 
-/** Files that hold so many bytes of dropped rows, whatever is asked for; a piece of them goes when it is told to. */
+/** Files with a given number of bytes of dropped rows, in any range. Each reclaim call frees a part. */
 class FilesDouble implements SpacedRows {
   filed = 0;
   writtenBytes = 0;
   pieces = 0;
   failure: Error | null = null;
-  /** Done when a look has read how much there is, before it has the answer. */
+  /** Called after a scan has read the size, before it returns. */
   onLook: () => void = () => undefined;
 
   async filedBytes(from: Uint8Array): Promise<number> {
@@ -33,7 +33,7 @@ class FilesDouble implements SpacedRows {
   }
 }
 
-describe("the space of what the store has dropped", () => {
+describe("the disk space of dropped rows", () => {
   const open: Reclaim[] = [];
   const failures: unknown[] = [];
 
@@ -48,7 +48,7 @@ describe("the space of what the store has dropped", () => {
     failures.length = 0;
   });
 
-  it("is looked for after the start, and again after each drop, until nothing is left", async () => {
+  it("is reclaimed after startup and after each drop, until none is left", async () => {
     const files = new FilesDouble();
     files.filed = 1000;
     const reclaim = reclaimOf(files);
@@ -61,7 +61,7 @@ describe("the space of what the store has dropped", () => {
     expect(failures).to.deep.equal([]);
   });
 
-  it("is looked for again when rows were dropped during a look that finds nothing", async () => {
+  it("is scanned again when rows were dropped during a scan that finds nothing", async () => {
     const files = new FilesDouble();
     const reclaim = reclaimOf(files);
     files.onLook = () => {
@@ -72,7 +72,7 @@ describe("the space of what the store has dropped", () => {
     await untilTrue("the next look", () => files.pieces === 1 && files.filed === 0);
   });
 
-  it("fails the store when the disk does, and is left alone once it is closed", async () => {
+  it("fails the store on a disk error, and is left alone after close", async () => {
     const files = new FilesDouble();
     files.filed = 50;
     files.failure = new Error("the disk is broken");
@@ -85,7 +85,7 @@ describe("the space of what the store has dropped", () => {
     expect(files.pieces).to.equal(1);
   });
 
-  it("is asked for with the batch that drops, and with how much the deleted keys held", async () => {
+  it("is scheduled for reclaiming by the batch that drops, with the size of the deleted keys", async () => {
     const store = new Stepped();
     const key = new TextEncoder().encode("a");
     const removal = command({ kind: "delete", key, condition: { kind: "none" } }, 2);

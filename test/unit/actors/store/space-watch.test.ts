@@ -7,7 +7,7 @@ import type { Room } from "../../../../src/raft/types.ts";
 const mebibyte = 1024 * 1024;
 const totalBytes = 1000 * mebibyte;
 
-describe("the watch on disk space", () => {
+describe("the disk space monitor", () => {
   const free = new Map<string, number | null>();
   const board = new Board(createBoardMemory());
   const rooms: Room[] = [];
@@ -42,7 +42,7 @@ describe("the watch on disk space", () => {
     board.set("logBytes", 0);
   });
 
-  it("counts the fullest disk, and tells each change once", async () => {
+  it("uses the fullest disk, and reports each change once", async () => {
     free.set("log", 900 * mebibyte).set("state", 500 * mebibyte);
     const made = await start();
     expect(rooms).to.deep.equal([]);
@@ -77,7 +77,7 @@ describe("the watch on disk space", () => {
     expect(board.get("diskReserveBytes")).to.equal((64 + 3 * 36) * mebibyte);
   });
 
-  it("measures the state anew when something was written", async () => {
+  it("measures the state again when something was written", async () => {
     free.set("data", 300 * mebibyte);
     const made = await start();
     stateBytes = 100 * mebibyte;
@@ -88,7 +88,7 @@ describe("the watch on disk space", () => {
     expect(rooms).to.deep.equal(["scarce"]);
   });
 
-  it("measures it at each look while space is short: merging files makes it smaller without a write", async () => {
+  it("measures it at each check while space is low, since merging files shrinks it without a write", async () => {
     free.set("data", 300 * mebibyte);
     stateBytes = 100 * mebibyte;
     const made = await start();
@@ -98,14 +98,14 @@ describe("the watch on disk space", () => {
     expect(rooms).to.deep.equal(["scarce", "ample"]);
   });
 
-  it("lets everything pass where the file system says nothing", async () => {
+  it("allows everything when the file system reports no sizes", async () => {
     free.set("data", null);
     const made = await start();
     expect(await made.hasRoom()).to.equal(true);
     expect(rooms).to.deep.equal([]);
   });
 
-  it("says that there is no room only after it has looked again", async () => {
+  it("reports a full disk only after checking again", async () => {
     free.set("data", 1);
     const made = await start();
     const answer = made.hasRoom();

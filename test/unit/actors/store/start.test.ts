@@ -16,7 +16,7 @@ import { RedoFile } from "../../../../src/storage/state/redo-file.ts";
 import { cleansUp, cleanUp, TestKeeper, temporaryDirectory } from "../../storage/state/support.ts";
 import { applyMessage, bytes, configuration, configurationAt, origin, put } from "./support.ts";
 
-/** The other end of an edge: what came, and a wait for what is to come. */
+/** The other end of a channel: records messages, and waits for new ones. */
 class Peer<Received extends { readonly kind: string }, Sent> {
   readonly edge: Edge<Received, Sent>;
   readonly #received: Received[] = [];
@@ -128,7 +128,7 @@ async function startWithSnapshot(): Promise<{
   return { leader, snapshot, fileBytes, file: join(directory, "snapshots", "599-1.snap") };
 }
 
-/** Gives the bytes that were received. */
+/** Returns the number of bytes received. */
 async function transfer(leader: Harness, follower: Harness, snapshot: SnapshotMetadata): Promise<number> {
   const { lastIncludedIndex, lastIncludedTerm } = snapshot;
   for (let offset = 0; ; ) {
@@ -164,7 +164,7 @@ async function flipBit(file: string): Promise<void> {
 describe("the store on its thread", () => {
   cleansUp();
 
-  it("applies, answers, shows itself on the board, and continues after a restart", async () => {
+  it("applies, responds, publishes its counters, and continues after a restart", async () => {
     const directory = await temporaryDirectory();
     const first = await start(directory);
     expect((await first.raft.next("opened")).appliedIndex).to.equal(0);
@@ -188,7 +188,7 @@ describe("the store on its thread", () => {
     expect(second.failures).to.deep.equal([]);
   });
 
-  it("has saved a batch of its own commands in the redo file when it tells the results", async () => {
+  it("saves a batch of local commands to the redo file before it reports the results", async () => {
     const store = await start(await temporaryDirectory());
     const { path } = await store.ingress.next("generationReady");
     store.raft.edge.send([applyMessage([put(1, "a", "1")])]);
@@ -237,7 +237,7 @@ describe("the store on its thread", () => {
   });
 
   for (const damage of ["none", "CURRENT"] as const)
-    it(`stands where it stood when a snapshot came and was never installed (damage: ${damage})`, async () => {
+    it(`keeps its state when a snapshot was received but never installed (damage: ${damage})`, async () => {
       const { leader, snapshot } = await startWithSnapshot();
       const directory = await temporaryDirectory();
       const first = await start(directory);
@@ -251,7 +251,7 @@ describe("the store on its thread", () => {
       expect((await second.raft.next("opened")).appliedIndex).to.equal(damage === "none" ? 1 : 0);
       expect(await readdir(join(directory, "snapshots")), "the log may start after it").to.have.length(1);
       second.raft.edge.send([{ kind: "keepSnapshot", snapshot: null }]);
-      // The store does one after the other: once this chunk is refused, what was to be removed is.
+      // The store works in order: once this chunk is rejected, the earlier removal is done.
       second.raft.edge.send([
         { kind: "storeSnapshotChunk", from: "n1", snapshot, offset: 7, bytes: bytes("x"), last: false },
       ]);
@@ -279,7 +279,7 @@ describe("the store on its thread", () => {
     expect(await third.raft.next("opened")).to.include({ appliedIndex: 599, appliedTerm: 1 });
   });
 
-  it("says so when there is no such snapshot any more", async () => {
+  it("reports a snapshot that no longer exists", async () => {
     const node = await start(await temporaryDirectory());
     node.raft.edge.send([
       { kind: "readSnapshotChunk", to: "n2", lastIncludedIndex: 5, lastIncludedTerm: 1, offset: 0, bytesMax: 10 },

@@ -22,20 +22,20 @@ import {
   Stepped,
 } from "./support.ts";
 
-describe("the store's turn", () => {
-  it("says first where it stands, and what ingress is to read", () => {
+describe("the store's step", () => {
+  it("first reports its position, and which state ingress should read", () => {
     const { effects } = new Stepped();
     expect(effects.toRaft).to.deep.equal([
       { kind: "opened", appliedIndex: 0, appliedTerm: 0, configuration: emptyConfiguration },
     ]);
     expect(effects.toIngress).to.deep.equal([
       { kind: "generationReady", generation: 1, path: "/state/1", overtakenTerm: 0 },
-      { kind: "settingsChanged", whole: true, settings: [], appliedIndex: 0 },
+      { kind: "settingsChanged", isComplete: true, items: [], appliedIndex: 0 },
     ]);
     expect(effects.applied?.revision).to.equal(0);
   });
 
-  it("answers nothing before its batch is written, then both, with what is to be shown in between", async () => {
+  it("responds to raft and ingress only after its batch is written and published", async () => {
     const store = new Stepped();
     const begun = store.raft(applyMessage([put(1, "a", "1"), put(2, "b", "2", { term: 3 })]));
     expect(begun.toRaft).to.deep.equal([]);
@@ -79,7 +79,7 @@ describe("the store's turn", () => {
     expect((await store.finishWrite()).write).to.equal(null);
   });
 
-  it("writes one batch at a time; what comes meanwhile gathers into the next, up to its bound", async () => {
+  it("writes one batch at a time, and collects later entries into the next, up to its limit", async () => {
     const store = new Stepped();
     store.raft(applyMessage([put(1, "a", "1")]));
     for (const index of [2, 3, 4, 5, 6]) {
@@ -96,7 +96,7 @@ describe("the store's turn", () => {
     expect((await store.finishWrite()).write).to.equal(null);
   });
 
-  it("tells ingress of batches without results too: of another process, or without a command", async () => {
+  it("also reports batches without results to ingress: from another process, or without a command", async () => {
     const store = new Stepped();
     store.raft(
       applyMessage(
@@ -110,7 +110,7 @@ describe("the store's turn", () => {
     ]);
   });
 
-  it("leaves it to the board when nobody asked and there is nothing to settle", async () => {
+  it("only updates the shared counters when no notification is requested and nothing is to settle", async () => {
     const store = new Stepped();
     store.raft(applyMessage([put(1, "a", "1", { origin: origin + 1 })], [], false));
     expect((await store.finishWrite()).toIngress, "a new term").to.have.length(1);
@@ -126,7 +126,7 @@ describe("the store's turn", () => {
     expect(own.progress).to.equal(null);
   });
 
-  it("tells raft once of all that it awaited and that is applied", async () => {
+  it("sends raft one notification for all awaited entries that are applied", async () => {
     const store = new Stepped();
     store.raft(applyMessage([put(1, "a", "1")]));
     store.raft(applyMessage([put(2, "a", "2")]));
@@ -158,7 +158,7 @@ describe("the store's turn", () => {
     expect(done.toIngress.map(({ kind }) => kind)).to.deep.equal(["batchApplied"]);
   });
 
-  it("does not go on from a command that it does not understand, or from a damaged record", async () => {
+  it("stops at an unknown command or a damaged record", async () => {
     const store = new Stepped();
     const foreign = { ...put(1, "a", "1"), command: encode([99, 1, 1]) };
     expect(() => store.raft(applyMessage([foreign]))).to.throw(CommandFormatError);
@@ -185,7 +185,7 @@ describe("the store's snapshots", () => {
     expect(store.raft({ kind: "takeSnapshot" }).toRaft).to.deep.equal([none]);
   });
 
-  it("wait for a pending batch, which was told as applied", async () => {
+  it("wait for a pending batch that was reported as applied", async () => {
     const store = new Stepped(1e9, redoBytesMax);
     store.raft(applyMessage([put(1, "a", "1")]));
     expect(store.raft({ kind: "takeSnapshot" })).to.deep.include({ tasks: [], toRaft: [] });
@@ -200,7 +200,7 @@ describe("the store's snapshots", () => {
     expect(store.raft(applyMessage([put(2, "a", "2")])).write?.meta.appliedIndex).to.equal(2);
   });
 
-  it("are installed only after the write under way; nobody hears of it before ingress has entered", async () => {
+  it("are installed only after the write in flight, and announced only after ingress has switched to them", async () => {
     const store = new Stepped();
     store.raft(applyMessage([put(1, "a", "1")]));
     const snapshot = metadata(9, 5);
@@ -230,14 +230,14 @@ describe("the store's snapshots", () => {
     expect(entered.applied).to.include({ appliedIndex: 9, revision: 6 });
     expect(entered.toRaft).to.deep.equal([{ kind: "snapshotInstalled", snapshot }]);
     expect(entered.toIngress).to.deep.equal([
-      { kind: "settingsChanged", whole: true, settings: [], appliedIndex: 9 },
+      { kind: "settingsChanged", isComplete: true, items: [], appliedIndex: 9 },
       { kind: "batchApplied", appliedIndex: 9, appliedTerm: 5, revision: 6, results: [] },
     ]);
     expect(entered.tasks).to.deep.equal([{ kind: "retire", kept: 2 }]);
     expect(store.raft(applyMessage([put(10, "a", "1")])).write?.meta.appliedIndex).to.equal(10);
   });
 
-  it("overtake what waits when they are installed", async () => {
+  it("overtake queued entries when they are installed", async () => {
     const store = new Stepped();
     store.raft(applyMessage([put(1, "a", "1")]));
     store.raft(applyMessage([put(2, "a", "2")]), { kind: "installSnapshot", snapshot: metadata(9) });

@@ -1,6 +1,6 @@
 /**
  * @module
- * A store stepped by hand: its rows in memory, each write done when the test says so.
+ * A manually stepped store. Its rows are in memory, and the test decides when each write completes.
  */
 
 import type { RaftToStore } from "../../../../src/actors/protocol/raft-store.ts";
@@ -48,13 +48,13 @@ export function put(
   return { kind: "command", index, term: of.term ?? 1, time: index, command };
 }
 
-/** Any command of this process, stamped. */
+/** A stamped command entry that originates from this process. */
 export function command(operation: Operation, index: number, time: number = index, term = 1): CommandEntry {
   const encoded = encodeCommand({ origin, sequence: index, operation });
   return { kind: "command", index, term, time, command: encoded };
 }
 
-/** One command that puts so many keys. */
+/** One command that puts `keys` keys. */
 export function putAll(index: number, keys: number): CommandEntry {
   const pairs = Array.from({ length: keys }, (_, ordinal) => ({ key: bytes(`key ${ordinal}`), value: bytes("x") }));
   const command = encodeCommand({ origin, sequence: index, operation: { kind: "putAll", pairs } });
@@ -81,16 +81,16 @@ export function metadata(index: number, term = 1): SnapshotMetadata {
 export class Stepped {
   readonly storage: MemoryStateStorage = new MemoryStateStorage();
   readonly state: StoreState;
-  /** What the last step wanted done. */
+  /** The effects of the last step. */
   effects: StoreEffects;
   /** What the store has proposed so far, in `settle`. */
   readonly proposed: Operation[] = [];
-  /** How many of them came together. */
+  /** The number of operations in each proposal. */
   readonly proposedAtOnce: number[] = [];
-  /** What `settle` has not done yet. */
+  /** Effects that `settle` has not executed yet. */
   #unsettled: StoreEffects[] = [];
 
-  /** By default, no batch is told before the test has written it. */
+  /** By default, no batch is reported before the test has written it. */
   constructor(historyBytesMax = 1e9, redoBytesMax = 0) {
     const generation: Generation = {
       generation: 1,
@@ -118,13 +118,13 @@ export class Stepped {
     return this.step(...messages.map((message): StoreInput => ({ kind: "raft", message })));
   }
 
-  /** Lets the store go on with a large batch until that is made, or needs rows. */
+  /** Steps a large batch until it is complete or needs rows. */
   make(): StoreEffects {
     while (this.effects.tasks.some(({ kind }) => kind === "rest")) this.step({ kind: "rested" });
     return this.effects;
   }
 
-  /** Does the write under way, and says so. */
+  /** Completes the write in flight, and reports it to the store. */
   async finishWrite(): Promise<StoreEffects> {
     const { writing } = this.state;
     if (writing === null) throw new Error("no write is under way");
@@ -137,14 +137,14 @@ export class Stepped {
     return this.step({ kind: "historyRead", chunks });
   }
 
-  /** This node leads, and its core has told what time it is. */
+  /** Makes this node the leader, and sends the cluster time to the store. */
   lead(time: number, term = 1): StoreEffects {
     return this.raft({ kind: "leading", leading: true, term }, { kind: "time", term, time });
   }
 
   /**
-   * Does what the store wants done until it wants nothing more, as disk and raft would; what it proposes is committed
-   * with this stamp. Gives all that it told ingress.
+   * Executes the store's effects as the disk and raft would, until none are left. Proposals are committed with this
+   * timestamp. Returns all messages to ingress.
    */
   async settle({ time = 0, term = 1 }: { time?: number; term?: number } = {}): Promise<StoreToIngress[]> {
     const told: StoreToIngress[] = [];
@@ -185,7 +185,7 @@ export class Stepped {
       case "readRows": {
         const pieces: ReadPiece[] = [];
         for (const wanted of task.wanted) {
-          // Few at a time, so that commands begin anew more than once.
+          // Few rows at a time, so that commands restart more than once.
           const rows = await this.storage.read({ ...wanted.rest, rowsMax: 3, bytesMax: 1e9 });
           pieces.push({ wanted, rows, complete: rows.length < 3 });
         }

@@ -7,10 +7,10 @@ import { Board, createBoardMemory } from "../../../../src/actors/runtime/shared-
 import { showCompacting, showWriting } from "../../../../src/actors/store/write-signs.ts";
 import { fakeClocks } from "../../../support/fake-clock.ts";
 
-describe("the signs that a large batch is being written", () => {
+describe("progress reports during the write of a large batch", () => {
   const fakeClock = fakeClocks();
 
-  it("are as many as its size allows, so that a hung disk is noticed", () => {
+  it("are limited by its size, so that a hung disk is noticed", () => {
     const clock = fakeClock();
     const board = new Board(createBoardMemory());
     showWriting(board, 50_000);

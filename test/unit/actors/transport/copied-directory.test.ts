@@ -10,7 +10,7 @@ for (const way of ways) {
     way.use();
     afterEach(closeNodes);
 
-    it("is refused as long as another one speaks for it", async () => {
+    it("is rejected while another process is connected for that directory", async () => {
       const n1 = await startNode("n1", quick);
       const first = await startNode("n2", quick);
       first.connectTo(n1);

@@ -1,6 +1,6 @@
 /**
  * @module
- * At the first level all that other nodes read is written as commit 2e3d62e writes it.
+ * At cluster version 1, everything that other nodes read is encoded as commit 2e3d62e encodes it.
  */
 
 import { createHash } from "node:crypto";
@@ -22,7 +22,7 @@ import { member, sampleEntries, sampleMessages, sampleServices } from "./sample.
 
 const ofFifthLevel = ["membersRequest", "membersResponse", "applyReport"];
 
-/** Three voters and a learner, of which one has left and one has moved, as the core makes it of the changes. */
+/** Three voters and a learner, after the core has applied one removal and one address change. */
 function configurationAfterChanges(): Configuration {
   let configuration = emptyConfiguration;
   for (const step of [
@@ -102,13 +102,13 @@ const formats: readonly (readonly [what: string, written: Uint8Array, sha256: st
     "23578a3df8d9356666f417138b68957a426e7f706e490bf42f90dce5a1a5fa69",
   ],
   [
-    "the hello to an older node",
+    "the handshake to an older node",
     encodeHello(hello, 2),
     "06a89e207891eb4b9636c8e2cbb8e253b51670c8e6aae5553e4f5d2d7c8d776f",
   ],
 ];
 
-/** From level 2 on, nodes speak of each other's disks, too. */
+/** Omits the messages about peer records, which exist from cluster version 2 on. */
 function ofFirstLevel(messages: readonly Message[]): readonly Message[] {
   return messages.filter(({ kind }) => !kind.startsWith("witness"));
 }
@@ -118,7 +118,7 @@ function offer(offered: SnapshotMetadata): unknown {
   return peerMessageToWire({ kind: "core", message, entries: undefined });
 }
 
-describe("a cluster at the first level", () => {
+describe("a cluster at version 1", () => {
   for (const [what, written, sha256] of formats) {
     it(`writes ${what} as 2e3d62e does`, () => {
       expect(createHash("sha256").update(written).digest("hex")).to.equal(sha256);

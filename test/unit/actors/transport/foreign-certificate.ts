@@ -1,6 +1,6 @@
 /**
  * @module
- * Certificates as an operator's own authority issues them, not `balsa cert`.
+ * Certificates as an operator's own CA issues them, rather than `balsa cert`.
  */
 
 import "reflect-metadata";

@@ -39,7 +39,7 @@ describe("FrameReader", () => {
   const contents: readonly unknown[] = [[], [1, "two", new Uint8Array(300).fill(3)], [[]], [new Uint8Array(1000)]];
   const bytes = joined(contents.map((content) => encodeFrame(content as readonly unknown[])));
 
-  it("gives the same frames wherever the bytes are cut in two", () => {
+  it("returns the same frames wherever the bytes are split in two", () => {
     for (let cut = 0; cut <= bytes.byteLength; cut += 1) {
       const reader = new FrameReader(2000);
       const frames = [...reader.push(bytes.subarray(0, cut)), ...reader.push(bytes.subarray(cut))];
@@ -48,13 +48,13 @@ describe("FrameReader", () => {
     }
   });
 
-  it("gives the same frames byte by byte", () => {
+  it("returns the same frames byte by byte", () => {
     const reader = new FrameReader(2000);
     const frames = [...bytes].flatMap((byte) => reader.push(new Uint8Array([byte])));
     expect(frames.map(decode)).to.deep.equal(contents);
   });
 
-  it("says when it has ended in the middle of a frame", () => {
+  it("reports input that ends in the middle of a frame", () => {
     for (const end of [1, 3, 4]) {
       const reader = new FrameReader(2000);
       reader.push(bytes.subarray(0, end));
@@ -62,14 +62,14 @@ describe("FrameReader", () => {
     }
   });
 
-  it("gives frames within a chunk as plain views of it", () => {
+  it("returns frames within a chunk as plain views of it", () => {
     const chunk = Buffer.from(bytes);
     const [, second] = new FrameReader(2000).push(chunk);
     expect(second?.buffer).to.equal(chunk.buffer);
     expect(Buffer.isBuffer(second)).to.equal(false);
   });
 
-  it("refuses a length above the cap before it reserves anything", () => {
+  it("rejects a length above the cap before it reserves anything", () => {
     for (const length of [2001, 2 ** 31, 2 ** 32 - 1]) {
       const reader = new FrameReader(2000);
       const header = new Uint8Array(4);
@@ -79,11 +79,11 @@ describe("FrameReader", () => {
     }
   });
 
-  it("refuses a frame of no bytes", () => {
+  it("rejects an empty frame", () => {
     expect(codeOf(() => new FrameReader(2000).push(new Uint8Array(4)))).to.equal("frameEmpty");
   });
 
-  it("reserves at most twice of what has come, and copies each byte a bounded number of times", () => {
+  it("reserves at most twice the bytes received, and copies each byte a bounded number of times", () => {
     const frameBytesMax = 16 * 1024 * 1024;
     const reader = new FrameReader(frameBytesMax);
     const header = new Uint8Array(4);
@@ -113,14 +113,14 @@ describe("encodeFrames", () => {
     expect(encodeFrames([], 1000)).to.deep.equal([]);
   });
 
-  it("splits what a busy turn says over frames of at most 1 024 messages", () => {
+  it("splits a busy step's messages over frames of at most 1 024 messages", () => {
     const messages = Array.from({ length: 5000 }, (_, position) => [position]);
     const contents = encodeFrames(messages, 2 ** 20).map((frame) => decode(frame.subarray(4)) as readonly unknown[]);
     expect(contents.flat()).to.deep.equal(messages);
     expect(Math.max(...contents.map(({ length }) => length))).to.be.at.most(1024);
   });
 
-  it("refuses one message above the cap", () => {
+  it("rejects one message above the cap", () => {
     expect(codeOf(() => encodeFrames([1, new Uint8Array(1000)], 1000))).to.equal("frameTooLarge");
   });
 });

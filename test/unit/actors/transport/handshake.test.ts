@@ -19,7 +19,9 @@ import { ways } from "./ways.ts";
 
 const servers: Server[] = [];
 
-/** n1, as a node of a release that speaks version 2 alone; `hellos` are those that it has got. */
+/**
+ * Starts n1 as a node of a release that supports only protocol version 2. It records the handshakes that it receives.
+ */
 async function olderNode() {
   const hellos: (readonly unknown[])[] = [];
   const server = createServer((socket) => {
@@ -70,51 +72,51 @@ const refused: readonly (readonly [
     { levelMax: 2, clusterLevel: () => 2 },
     dialler,
     "wrongProtocol",
-    "n2 reads formats up to level 1, and the cluster writes those of level 2: start n2 with a release that reads them",
+    "n2 reads formats up to cluster version 1, and the cluster writes those of version 2: start n2 with a release that reads them",
   ],
   [
     "by a node that cannot read what the dialer's cluster writes",
     dialler,
     { levelMax: 2, clusterLevel: () => 2 },
     "wrongProtocol",
-    "n1 reads formats up to level 1, and the cluster writes those of level 2: start n1 with a release that reads them",
+    "n1 reads formats up to cluster version 1, and the cluster writes those of version 2: start n1 with a release that reads them",
   ],
   [
-    "beyond the connections that are taken",
+    "beyond the connection limit",
     { limits: { connectionsMax: 0 } },
     dialler,
     "tooManyConnections",
-    "this node takes 0 connections",
+    "this node accepts at most 0 connections",
   ],
 ];
 for (const way of ways) {
-  describe(`the hello, ${way.words}`, () => {
+  describe(`the handshake, ${way.words}`, () => {
     way.use();
     afterEach(closeNodes);
 
     for (const [name, listener, dialer, code, words] of refused) {
-      // There, its certificate has shown before who answers.
+      // Over TLS, the certificate has already identified the listener.
       if (way.words === "over TLS" && listener.id !== undefined) continue;
-      it(`is refused ${name}, with one line on both sides`, async () => {
+      it(`is rejected ${name}, with one line on both sides`, async () => {
         const accepting = await startNode(listener.id ?? "n1", listener);
         const dialing = await startNode(dialer.id ?? "n2", dialer);
         dialing.links.setPeers(new Map([["n1", accepting.address]]));
         expect(await dialing.refused()).to.have.property("code", code);
-        expect(await accepting.line(words)).to.include(`is refused (${code})`);
+        expect(await accepting.line(words)).to.include(`is rejected (${code})`);
         expect(await dialing.line(words)).to.include(`peer n1 at 127.0.0.1:${accepting.port}`);
       });
     }
   });
 }
 
-describe("the hello", () => {
+describe("the handshake", () => {
   afterEach(async () => {
     for (const server of servers.splice(0)) server.close();
     closeRawPeers();
     await closeNodes();
   });
 
-  it("is said again to a node of an older release, as that speaks", async () => {
+  it("is repeated in the older protocol version for a node of an older release", async () => {
     const dialing = await startNode("n2", { levelMax: 5 });
     const { hellos, address } = await olderNode();
     dialing.links.setPeers(new Map([["n1", address]]));
@@ -124,7 +126,7 @@ describe("the hello", () => {
     expect(hellos[1]).to.deep.equal(["balsa-peer", 2, "c1", "n2", "n1", "inc-n2", "messages", raftAddr, 0]);
   });
 
-  it("is not said again to a node of an older release that cannot read what the cluster writes", async () => {
+  it("is not repeated for a node of an older release that cannot read the cluster's formats", async () => {
     const dialing = await startNode("n2", { levelMax: 5, clusterLevel: () => 2 });
     const { hellos, address } = await olderNode();
     dialing.links.setPeers(new Map([["n1", address]]));
@@ -132,7 +134,7 @@ describe("the hello", () => {
     expect(hellos.map(([, version]) => version)).to.deep.equal([3]);
   });
 
-  it("from a node of an older release is answered as that speaks", async () => {
+  it("from a node of an older release gets a response in its protocol version", async () => {
     const accepting = await startNode("n1", { levelMax: 5 });
     const peer = new RawPeer(accepting.address);
     peer.socket.write(encodeHello(goodHello, 2));
@@ -143,7 +145,7 @@ describe("the hello", () => {
     expect(accepting.events.at(-1)).to.include({ kind: "messages", levelMax: 1 });
   });
 
-  it("says what its node reads, which stands beside all that it says", async () => {
+  it("announces the node's highest cluster version, which accompanies all its messages", async () => {
     const [one, other] = [await startNode("n1", { levelMax: 5 }), await startNode("n2", { levelMax: 4 })];
     other.connectTo(one);
     other.links.sendMessages("n1", [heartbeat("n2", "n1", 1)]);
@@ -151,7 +153,7 @@ describe("the hello", () => {
     expect(one.events.at(-1)).to.include({ kind: "messages", from: "n2", levelMax: 4 });
   });
 
-  it("is not repeated in the log with every attempt", async () => {
+  it("is not logged again on every attempt", async () => {
     const accepting = await startNode("n1", { clusterId: "c9" });
     const dialing = await startNode("n2", { limits: { backoffMinMs: 1, backoffMaxMs: 1 } });
     dialing.connectTo(accepting);
@@ -165,12 +167,12 @@ describe("the hello", () => {
     }
   });
 
-  it("is taken from a peer whose data directory is not known yet", async () => {
+  it("is accepted from a peer whose data directory is not known yet", async () => {
     const accepting = await startNode("n1", { expectedIncarnation: () => "" });
     await acceptedPeer(accepting.address);
   });
 
-  it("is taken from another data directory while no leader is heard, unless the known one is connected", async () => {
+  it("is accepted from another data directory without leader contact, unless the known one is connected", async () => {
     let hearsLeader = false;
     const options = { expectedIncarnation: () => "inc-old", hearsLeader: () => hearsLeader };
     const accepting = await startNode("n1", options);
@@ -186,7 +188,7 @@ describe("the hello", () => {
     expect(await late.refused(), "the membership is of now").to.have.property("code", "wrongIncarnation");
   });
 
-  it("from another data directory holds until a leader is heard, and then the member's own is dialled", async () => {
+  it("from another data directory holds until there is leader contact, and then the member's own is dialled", async () => {
     const limits = { backoffMinMs: 1, backoffMaxMs: 5 };
     let hearsLeader = false;
     const options = { expectedIncarnation: () => "inc-new", hearsLeader: () => hearsLeader };
@@ -200,11 +202,11 @@ describe("the hello", () => {
     const next = await startNode("n2", { limits, incarnation: "inc-new" }, gone.port);
     hearsLeader = true;
     expect(await n1.line("the connection from peer n2 is closed")).to.include("the cluster knows inc-new");
-    // The new one has nothing in its log, so it dials nobody: it has to be found.
+    // The new node has an empty log, so it dials no peer and must be dialled.
     await next.line("peer n1 has connected");
   });
 
-  it("lets the dialer refuse a listener with another data directory than the membership knows", async () => {
+  it("lets the dialer reject a listener with another data directory than the membership knows", async () => {
     const accepting = await startNode("n1");
     const dialing = await startNode("n2", { expectedIncarnation: () => "inc-old" });
     dialing.connectTo(accepting);
@@ -213,12 +215,12 @@ describe("the hello", () => {
     expect(JSON.stringify(refused)).to.include("balsa member replace");
   });
 
-  it("of another version or protocol is answered with both versions, or that it is none", async () => {
+  it("of another version or protocol gets a response with both versions, or that the protocol is wrong", async () => {
     const node = await startNode("n1");
     const cases: readonly (readonly [unknown[], string])[] = [
       [["balsa-peer", 4, "what", "comes", "then"], "its version of the peer protocol is 4, here it is 3"],
       [["etcd", 1], "it does not speak Balsa's peer protocol"],
-      [["balsa-peer", 2, "c1"], "it begins wrongly"],
+      [["balsa-peer", 2, "c1"], "its first frame is invalid"],
     ];
     for (const [fields, words] of cases) {
       const peer = new RawPeer(node.address);
@@ -238,21 +240,21 @@ describe("the hello", () => {
     expect(await node.line("wrongProtocol")).to.include("a frame of 1195725856 bytes, where 4096 are allowed");
   });
 
-  it("may not be followed by anything before it is answered", async () => {
+  it("must not be followed by data before its response", async () => {
     const node = await startNode("n1");
     const peer = new RawPeer(node.address);
     peer.socket.write(Buffer.concat([encodeHello(goodHello), encodeFrame([])]));
     await peer.closed();
-    expect(await node.line("went on before its hello was answered")).to.include("peer n2");
+    expect(await node.line("sent more data before the handshake response")).to.include("peer n2");
   });
 
-  it("is awaited for a limited time", async () => {
+  it("times out", async () => {
     const node = await startNode("n1", { limits: { helloTimeoutMs: 20 } });
     await new RawPeer(node.address).closed();
-    expect(await node.line("said no hello within 20 ms")).to.include("127.0.0.1");
+    expect(await node.line("sent no handshake within 20 ms")).to.include("127.0.0.1");
   });
 
-  it("makes room for the newest stranger when there are too many", async () => {
+  it("evicts an unidentified connection for the newest one when there are too many", async () => {
     const node = await startNode("n1", { limits: { strangersMax: 2 } });
     const mute = [new RawPeer(node.address)];
     await new Promise((resolve) => mute[0]?.socket.once("connect", resolve));
@@ -263,7 +265,7 @@ describe("the hello", () => {
     expect(peers[0].socket.destroyed).to.equal(false);
   });
 
-  it("and its answer come back as they were", () => {
+  it("and its response survive encoding and decoding", () => {
     const answers: readonly HelloAnswer[] = [
       { accepted: true, nodeId: "n1", incarnation: "i", levelMax: 4 },
       { accepted: false, version: 3, code: "notMember", detail: "removed" },

@@ -1,6 +1,6 @@
 /**
  * @module
- * A node's links on real loopback sockets, whose callbacks become events that a test waits for.
+ * A node's links on real loopback sockets. Their callbacks become events that a test can wait for.
  */
 
 import { Links } from "../../../../src/actors/transport/links.ts";
@@ -32,7 +32,7 @@ export interface TestNodeOptions {
   readonly levelMax?: number;
   readonly clusterLevel?: () => number;
   readonly hearsLeader?: () => boolean;
-  /** Otherwise as the tests run now. */
+  /** Default: that of the current connection mode. */
   readonly tls?: PortTls;
   readonly onSnapshotChunk?: (offset: number, bytes: Uint8Array, last: boolean) => Promise<SnapshotAck>;
 }
@@ -93,7 +93,10 @@ export class TestNode {
     this.links.setPeers(new Map(others.map((other) => [other.id, other.address])));
   }
 
-  /** Resolves with the first event, past or to come from `since` on, that is wanted. Bounded by the test's own limit. */
+  /**
+   * Resolves with the first matching event, past or future, from index `since` on. Only the test's timeout limits the
+   * wait.
+   */
   async event<Event extends LinkEvent>(wanted: (event: LinkEvent) => event is Event, since = 0): Promise<Event> {
     for (let at = since; ; ) {
       for (; at < this.events.length; at += 1) {
@@ -112,17 +115,17 @@ export class TestNode {
     return (await this.event(isLine, since)).message;
   }
 
-  /** How often something of that kind came from or about `peer`. */
+  /** Waits for an event of this kind about `peer`. */
   async next(kind: "disconnected" | "unreachable", peer: NodeId, since = 0): Promise<void> {
     const isIt = (event: LinkEvent): event is Extract<LinkEvent, { kind: "disconnected" | "unreachable" }> =>
       event.kind === kind && "peer" in event && event.peer === peer;
     await this.event(isIt, since);
   }
 
-  /** As the operator is told of it. */
+  /** Waits for a rejected connection, and returns it as it is logged. */
   async refused(): Promise<{ readonly code: string; readonly detail: string }> {
-    const line = await this.line("refuse each other");
-    const [, code = "", detail = ""] = /refuse each other \((\w+)\): (.*)/s.exec(line) ?? [];
+    const line = await this.line("reject each other");
+    const [, code = "", detail = ""] = /reject each other \((\w+)\): (.*)/s.exec(line) ?? [];
     return { code, detail };
   }
 

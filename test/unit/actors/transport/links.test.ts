@@ -51,7 +51,7 @@ for (const way of ways) {
       }
     });
 
-    it("keep what is sent while the first connection is being made", async () => {
+    it("queue messages while the first connection is being made", async () => {
       const n1 = await startNode("n1");
       const n2 = await startNode("n2");
       n1.connectTo(n2);
@@ -60,7 +60,7 @@ for (const way of ways) {
       expect(await n2.messages(1)).to.deep.equal([heartbeat("n1", "n2", 1)]);
     });
 
-    it("dial a peer where it is said to be, also after the membership has been given anew", async () => {
+    it("dial a peer at its expected address, even after the membership is set again", async () => {
       const [n1, n2] = [await startNode("n1", quick), await startNode("n2", quick)];
       const nowhere = new Map([["n2", { host: "127.0.0.1", port: 1 }]]);
       n1.links.setPeers(nowhere);
@@ -72,7 +72,7 @@ for (const way of ways) {
       expect(n1.links.isConnected("n3"), "the membership does not have it").to.equal(false);
     });
 
-    it("keep to where a peer said that it is when they learn later where an old membership had it", async () => {
+    it("keep a peer's announced address when they later learn one from an old membership", async () => {
       const [n1, n2] = [await startNode("n1", quick), await startNode("n2", quick)];
       n2.connectTo(n1);
       await n1.line("connected to peer n2");
@@ -81,7 +81,7 @@ for (const way of ways) {
       expect(await n2.messages(1)).to.have.lengthOf(1);
     });
 
-    it("leave a process whose data directory is not the member's any more, in both directions", async () => {
+    it("disconnect both ways from a process whose data directory is no longer the member's", async () => {
       let expected = "";
       const n1 = await startNode("n1", { ...quick, expectedIncarnation: () => expected });
       const old = await startNode("n2", { ...quick, incarnation: "inc-old" });
@@ -104,7 +104,7 @@ for (const way of ways) {
       expect(old.events.some(({ kind }) => kind === "messages")).to.equal(false);
     });
 
-    it("leave a process that cannot read the cluster's new level, in both directions, and tell it what to do", async () => {
+    it("disconnect both ways from a process that does not support the new cluster version, and tell it what to do", async () => {
       let level = 1;
       const n1 = await startNode("n1", { ...quick, levelMax: 2, clusterLevel: () => level });
       const older = await startNode("n2", quick);
@@ -115,18 +115,18 @@ for (const way of ways) {
       n1.connectTo(older);
       const { code, detail } = await older.refused();
       expect(code).to.equal("wrongProtocol");
-      expect(detail).to.include("the cluster writes those of level 2: start n2 with a release that reads them");
+      expect(detail).to.include("the cluster writes those of version 2: start n2 with a release that reads them");
       await n1.refused();
       expect(n1.links.isConnected("n2")).to.equal(false);
     });
 
-    it("know no peer that nobody named", async () => {
+    it("cannot send to an unknown peer", async () => {
       const n1 = await startNode("n1");
       expect(n1.links.sendMessages("n2", [heartbeat("n1", "n2", 1)])).to.equal(false);
       expect(n1.links.isConnected("n2")).to.equal(false);
     });
 
-    it("say that a peer is unreachable when nobody listens there, and find it when it comes", async () => {
+    it("report a peer as unreachable when its connection is refused, and connect when it starts", async () => {
       const n1 = await startNode("n1", { limits: { backoffMinMs: 60_000, backoffMaxMs: 60_000 } });
       const late = new TestNode("n2", quick);
       const probe = await startNode("n9");
@@ -135,7 +135,7 @@ for (const way of ways) {
       n1.links.setPeers(new Map([["n2", { host: "127.0.0.1", port }]]));
       await n1.next("unreachable", "n2");
       expect(await n1.line("no connection to peer n2")).to.include("ECONNREFUSED");
-      // It pauses for half a minute at least; the peer's own hello ends the pause.
+      // The backoff is at least half a minute. The peer's own handshake ends it.
       expect(n1.links.sendMessages("n2", [heartbeat("n1", "n2", 1)])).to.equal(false);
       await late.listen(port);
       late.connectTo(n1);
@@ -145,7 +145,7 @@ for (const way of ways) {
       await late.links.close();
     });
 
-    it("tell of a peer whose connections close, and connect again after its restart on the same port", async () => {
+    it("report a peer whose connections close, and reconnect after its restart on the same port", async () => {
       const [n1, n2] = await connectedPair();
       const { port } = n2;
       const since = n1.events.length;
@@ -159,7 +159,7 @@ for (const way of ways) {
       expect(await again.messages(1)).to.deep.equal([heartbeat("n1", "n2", 3)]);
     });
 
-    it("survive a reset in the middle of a frame, and take the peer's next connection", async () => {
+    it("survive a reset in the middle of a frame, and accept the peer's next connection", async () => {
       const node = await startNode("n1", quick);
       const frame = frameOf(heartbeat("n2", "n1", 1));
       for (const cut of [1, 4, 5, frame.byteLength - 1]) {
@@ -174,7 +174,7 @@ for (const way of ways) {
       expect(await node.messages(1)).to.deep.equal([heartbeat("n2", "n1", 1)]);
     });
 
-    it("let a newer connection of a peer take the place of the older, which is not taken for a death", async () => {
+    it("replace a peer's connection with a newer one, without reporting a disconnect", async () => {
       const node = await startNode("n1", quick);
       const older = await acceptedPeer(node.address);
       const newer = await acceptedPeer(node.address);
@@ -194,7 +194,7 @@ for (const way of ways) {
       ["a message for another node", frameOf(heartbeat("n2", "n3", 1)), "messageMisdirected"],
     ];
     for (const [name, bytes, code] of wrongs) {
-      it(`close the connection of a peer that sends ${name}, with one line, and go on`, async () => {
+      it(`close the connection of a peer that sends ${name}, log one line, and continue`, async () => {
         const node = await startNode("n1", quick);
         const peer = await acceptedPeer(node.address);
         peer.socket.write(bytes);
@@ -227,7 +227,7 @@ for (const way of ways) {
       await n1.line("connected to peer n2");
       const frame = encodeFrame([new Uint8Array(256 * 1024)]);
       let taken = 0;
-      // The kernel takes some MiB by itself, each time the event loop turns.
+      // The kernel accepts a few MiB in each event-loop iteration.
       for (let refusedInRow = 0; refusedInRow < 50; ) {
         if (n1.links.send("n2", frame)) {
           taken += 1;
@@ -242,7 +242,7 @@ for (const way of ways) {
       expect(n1.links.counters.framesDropped).to.be.above(49);
     });
 
-    it("give up a peer that shows no sign of life, although its connection stands", async () => {
+    it("drop a peer that does not respond to pings, although its connection is open", async () => {
       const sockets: Socket[] = [];
       const mute = serverOf("n2", (socket) => {
         sockets.push(socket);
@@ -257,18 +257,18 @@ for (const way of ways) {
       const port = typeof address === "object" && address !== null ? address.port : 0;
       const n1 = await startNode("n1", { limits: { pingIntervalMs: 10, linkDeadMs: 300 } });
       n1.links.setPeers(new Map([["n2", { host: "127.0.0.1", port }]]));
-      await n1.line("has given no sign of life for 300 ms");
+      await n1.line("has not responded to pings for 300 ms");
       await n1.next("unreachable", "n2");
     });
 
-    it("answer a peer that asks for a sign of life", async () => {
+    it("respond to a peer's ping", async () => {
       const node = await startNode("n1");
       const peer = await acceptedPeer(node.address);
       peer.socket.write(encodeFrame([]));
       expect(await peer.frame()).to.deep.equal(new Uint8Array([0x80]));
     });
 
-    it("reach a peer that only its own hello makes known, and forget it with that connection", async () => {
+    it("reach a peer known only from its handshake, and forget it with that connection", async () => {
       const joining = await startNode("n2", quick);
       const leader = await startNode("n1", quick);
       leader.connectTo(joining);
@@ -282,7 +282,7 @@ for (const way of ways) {
       expect(joining.links.isConnected("n1")).to.equal(false);
     });
 
-    it("follow a peer to another address, and end with a peer that is no longer named", async () => {
+    it("follow a peer to another address, and close the link to a peer that is no longer listed", async () => {
       const n1 = await startNode("n1", quick);
       const before = await startNode("n2", quick);
       const after = await startNode("n2", quick);
@@ -303,7 +303,8 @@ for (const way of ways) {
       node.links.pause();
       const turned = new Promise((resolve) => peer.socket.write(frameOf(heartbeat("n2", "n1", 1)), resolve));
       await turned;
-      // A second peer's hello is heard meanwhile, so the loop has turned over the first one's bytes.
+      // A second peer's handshake completes meanwhile, so the event loop has had a chance to read the first peer's
+      // bytes.
       await acceptedPeer(node.address, { from: "n3" });
       expect(node.events.filter(({ kind }) => kind === "messages")).to.deep.equal([]);
       node.links.resume();
@@ -316,7 +317,7 @@ for (const way of ways) {
       n1.links.setCuts({ to: ["n2"], from: ["n2"] });
       expect(n1.links.sendMessages("n2", [heartbeat("n1", "n2", 1)])).to.equal(true);
       n2.links.sendMessages("n1", [heartbeat("n2", "n1", 1)]);
-      // n3's message comes on a connection made later, and is read after n2's, which lies in the kernel by now.
+      // n3's message uses a later connection, so it is read after n2's, which is already in the kernel.
       const peer = await acceptedPeer(n1.address, { from: "n3" });
       peer.socket.write(frameOf(heartbeat("n3", "n1", 9)));
       await n1.messages(1);
@@ -328,7 +329,7 @@ for (const way of ways) {
       expect(n1.events.slice(since).filter(({ kind }) => kind === "disconnected")).to.deep.equal([]);
     });
 
-    it("are cut in one direction only, when that is asked, without giving the peer up", async () => {
+    it("can be cut in one direction only, without dropping the peer", async () => {
       const [n1, n2] = await connectedPair();
       const since = n1.events.length;
       n1.links.setCuts({ to: ["n2"], from: [] });
@@ -342,7 +343,7 @@ for (const way of ways) {
       expect(n1.events.slice(since).filter(({ kind }) => kind === "disconnected")).to.deep.equal([]);
     });
 
-    it("do not answer the hello of a peer beyond a partition until it heals", async () => {
+    it("do not respond to a handshake across a partition until it heals", async () => {
       const n1 = await startNode("n1", quick);
       n1.links.setCuts({ to: ["n2"], from: ["n2"] });
       const n2 = await startNode("n2", quick);
@@ -354,7 +355,7 @@ for (const way of ways) {
       await Promise.all([n1.line("connected to peer n2"), n2.line("connected to peer n1")]);
     });
 
-    it("refuse to listen where somebody listens already, naming the address", async () => {
+    it("fail to listen on an address in use, and name it", async () => {
       const n1 = await startNode("n1");
       const other = new TestNode("n2");
       const refused = await other.listen(n1.port).catch((error: unknown) => error);
@@ -363,11 +364,11 @@ for (const way of ways) {
       await other.links.close();
     });
 
-    it("refuse limits under which no frame could wait", () => {
+    it("reject limits under which no frame could be queued", () => {
       expect(() => new TestNode("n1", { limits: { queueBytesMax: 10, frameBytesMax: 10 } })).to.throw(RangeError);
     });
 
-    it("call nobody after they are closed", async () => {
+    it("run no callback after they are closed", async () => {
       const [n1, n2] = await connectedPair();
       const since = n1.events.length;
       n2.links.sendMessages("n1", [heartbeat("n2", "n1", 1)]);

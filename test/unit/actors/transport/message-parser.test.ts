@@ -27,25 +27,25 @@ function parsed(message: Message): Message {
 
 describe("messages on the wire", () => {
   for (const message of sampleMessages("n1", "n2")) {
-    it(`bring ${message.kind} back as it was`, () => {
+    it(`round-trip ${message.kind}`, () => {
       expect(parsed(message)).to.deep.equal(message);
     });
   }
 
-  it("have every kind among the samples, each under a number of its own", () => {
+  it("have a sample of every kind, each with its own number", () => {
     const kinds = new Set(sampleMessages("n1", "n2").map(({ kind }) => kind));
     expect([...kinds].sort()).to.deep.equal(Object.keys(messageKinds).sort());
     expect(new Set(Object.values(messageKinds)).size).to.equal(kinds.size);
   });
 
   for (const message of sampleServices) {
-    it(`bring ${message.kind} back as it was`, () => {
+    it(`round-trip ${message.kind}`, () => {
       const wire = overWire(peerMessageToWire({ kind: "service", message }));
       expect(parsePeerMessage(wire, link, defaultLinkLimits)).to.deep.equal({ kind: "service", message });
     });
   }
 
-  it("carry entries as the bytes that were packed once, to go on unchanged", () => {
+  it("carry entries as bytes that are packed once and passed on unchanged", () => {
     const packed = encodeEntries(sampleEntries);
     const [message] = sampleMessages("n1", "n2");
     if (message === undefined) throw new Error("no sample");
@@ -54,7 +54,7 @@ describe("messages on the wire", () => {
     expect(peerMessage).to.deep.equal({ kind: "core", message, entries: packed });
   });
 
-  it("are refused with one field missing, one too many, or any field of another type", () => {
+  it("are rejected with one field missing, one too many, or any field of another type", () => {
     for (const message of sampleMessages("n1", "n2")) {
       const wire = messageToWire(message, undefined) as unknown[];
       const wrong: unknown[][] = [wire.slice(0, -1), [...wire, 0]];
@@ -69,14 +69,14 @@ describe("messages on the wire", () => {
     }
   });
 
-  it("are refused in another's name, or for another node", () => {
+  it("are rejected with a wrong sender or receiver", () => {
     for (const message of [...sampleMessages("n3", "n2"), ...sampleMessages("n1", "n3")]) {
       const wire = overWire(messageToWire(message, undefined));
       expect(() => parsePeerMessage(wire, link, defaultLinkLimits)).to.throw(PeerProtocolError, "a message from");
     }
   });
 
-  it("are refused with entries that no log of that leader can hold (§5.3)", () => {
+  it("are rejected with entries that no log of that leader can hold (§5.3)", () => {
     const [message] = sampleMessages("n1", "n2");
     if (message?.kind !== "appendEntriesRequest") throw new Error("no sample");
     expect(() => parsed({ ...message, term: 3 })).to.throw(CodecError, "above the sender's");
@@ -85,7 +85,7 @@ describe("messages on the wire", () => {
     expect(() => parsed({ ...message, prevLogIndex: Number.MAX_SAFE_INTEGER - 1 })).to.throw(CodecError, "2^53");
   });
 
-  it("are refused with commands that are not in their slab", () => {
+  it("are rejected with commands that are not in their slab", () => {
     const slab = new Uint8Array(4);
     for (const ends of [[5], [3, 2, 4], [3], [4, 5], [-1, 4], [1.5, 4]]) {
       const wire = overWire([messageKinds.forwardedProposal, "n1", "n2", 1, 1, 0, slab, ends]);

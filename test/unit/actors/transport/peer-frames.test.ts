@@ -35,7 +35,7 @@ describe("frames for a peer", () => {
   const sizesOf = (messages: readonly PeerMessage[]): number[] =>
     framesOf(messages, 1 << 25).map((frame) => (decode(frame.subarray(lengthBytes)) as unknown[]).length);
 
-  it("hold what is small together, and end with what is large", () => {
+  it("combine small messages, and end with a large one", () => {
     expect(sizesOf([])).to.deep.equal([]);
     expect(sizesOf([append(small), append(small), heartbeat])).to.deep.equal([3]);
     expect(sizesOf([append(large), append(large), heartbeat])).to.deep.equal([1, 1, 1]);

@@ -2,13 +2,13 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { QuietLog } from "../../../../src/actors/transport/quiet-log.ts";
 
-describe("QuietLog", () => {
+describe("a throttled log", () => {
   function spoken(intervalMs: number): { readonly log: QuietLog; readonly lines: string[] } {
     const lines: string[] = [];
     return { lines, log: new QuietLog((_level, message) => lines.push(message), intervalMs) };
   }
 
-  it("says a topic once within the interval, and each topic by itself", () => {
+  it("logs each topic once per interval", () => {
     const { log, lines } = spoken(60_000);
     log.say("info", "a", "one", {});
     log.say("info", "a", "two", {});
@@ -18,7 +18,7 @@ describe("QuietLog", () => {
     expect(lines).to.deep.equal(["one", "three", "four"]);
   });
 
-  it("says it again after the interval", () => {
+  it("logs a topic again after the interval", () => {
     const { log, lines } = spoken(0);
     log.say("info", "a", "one", {});
     log.say("info", "a", "two", {});

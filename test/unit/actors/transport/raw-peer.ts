@@ -1,6 +1,6 @@
 /**
  * @module
- * A peer that says whatever a test wants, byte by byte.
+ * A peer that sends raw bytes for a test.
  */
 
 import { once } from "node:events";
@@ -60,7 +60,7 @@ export class RawPeer {
     return parseHelloAnswer(frame);
   }
 
-  /** As a process that dies with something unread. */
+  /** Resets the connection, like a process that dies with unread data. */
   reset(): void {
     this.#raw.resetAndDestroy();
   }
@@ -70,7 +70,7 @@ export class RawPeer {
   }
 }
 
-/** A connection on which `hello` was accepted. */
+/** A connection whose handshake was accepted. */
 export async function acceptedPeer(address: Address, hello: Partial<Hello> = {}): Promise<RawPeer> {
   const peer = new RawPeer(address, hello.from);
   const answer = await peer.hello({ ...goodHello, ...hello });

@@ -1,6 +1,6 @@
 /**
  * @module
- * One message of every kind that nodes say to each other, with values at the edges of what they may hold.
+ * One peer message of every kind, with boundary values.
  */
 
 import type { ServiceMessage } from "../../../../src/actors/transport/wire/service-message.ts";

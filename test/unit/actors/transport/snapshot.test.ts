@@ -52,7 +52,7 @@ for (const way of ways) {
       await closeNodes();
     });
 
-    it("arrives whole, chunk by chunk, and then its message", async () => {
+    it("arrives completely, chunk by chunk, followed by its message", async () => {
       const kept: Uint8Array[] = [];
       let deliveredBefore = 0;
       const [n1, n2] = await pair(async (offset, bytes) => {
@@ -67,7 +67,7 @@ for (const way of ways) {
       expect(deliveredBefore).to.equal(0);
     });
 
-    it("goes on where the receiver says, when it has some of it already", async () => {
+    it("resumes at the receiver's offset when it already has a part", async () => {
       const offsets: number[] = [];
       const half = snapshot.byteLength / 2;
       const [n1] = await pair(async (offset, bytes) => {
@@ -78,7 +78,7 @@ for (const way of ways) {
       expect(offsets.slice(0, 2)).to.deep.equal([0, half]);
     });
 
-    it("does not hold up messages while a chunk is being kept", async () => {
+    it("does not block messages while a chunk is being stored", async () => {
       let release: () => void = () => undefined;
       const held = new Promise<void>((resolve) => {
         release = resolve;
@@ -99,11 +99,11 @@ for (const way of ways) {
         "refuses a chunk",
         async (offset) => ({ accepted: offset === 0, offset: chunkBytes }),
         readPart,
-        `the peer refused it at byte ${chunkBytes}`,
+        `the peer rejected it at byte ${chunkBytes}`,
       ],
-      ["cannot keep a chunk", () => Promise.reject(new Error("no room")), readPart, "the peer refused it at byte 0"],
+      ["cannot keep a chunk", () => Promise.reject(new Error("no room")), readPart, "the peer rejected it at byte 0"],
       ["asks for the same again", async () => ({ accepted: true, offset: 0 }), readPart, "makes no progress at byte 0"],
-      ["does not answer", () => new Promise(() => undefined), readPart, "no progress for 50 ms"],
+      ["does not respond", () => new Promise(() => undefined), readPart, "no progress for 50 ms"],
       [
         "waits for a sender whose snapshot is gone",
         async (offset, bytes) => ({ accepted: true, offset: offset + bytes.byteLength }),
@@ -118,7 +118,7 @@ for (const way of ways) {
       ],
     ];
     for (const [name, receive, read, line] of given) {
-      it(`is given up when the receiver ${name}`, async () => {
+      it(`is aborted when the receiver ${name}`, async () => {
         const [n1, n2] = await pair(receive, { snapshotStallMs: 50 });
         expect(await n1.links.sendSnapshot("n2", message, read)).to.equal(false);
         expect(await n1.line("the snapshot for peer n2 did not arrive")).to.include(line);
@@ -126,7 +126,7 @@ for (const way of ways) {
       });
     }
 
-    it("is given up when the receiver closes, when it is partitioned, and when nobody is there", async () => {
+    it("is aborted when the receiver closes, is partitioned, or is not listening", async () => {
       const [n1, n2] = await pair(() => new Promise(() => undefined));
       const partitioned = n1.links.sendSnapshot("n2", message, readPart);
       n1.links.setCuts({ to: ["n2"], from: ["n2"] });
@@ -148,7 +148,7 @@ for (const way of ways) {
       expect(results).to.deep.equal([false]);
     });
 
-    it("breaks off a peer that does not wait for the answer, or sends anything else", async () => {
+    it("disconnects a peer that does not wait for the response, or sends anything else", async () => {
       const n2 = await startNode("n2", { onSnapshotChunk: () => new Promise(() => undefined) });
       const hello = { from: "n1", to: "n2", purpose: "snapshot" } as const;
       const chunk =

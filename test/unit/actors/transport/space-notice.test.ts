@@ -14,7 +14,7 @@ const notice: SpaceNotice = {
 };
 
 describe("a notice of disk space", () => {
-  it("is to nodes of 2e3d62e an answer to an inspection that they never asked for", () => {
+  it("looks like an unrequested inspection response to nodes of 2e3d62e", () => {
     expect(serviceToWire(notice)).to.deep.equal([
       33,
       0,
@@ -25,14 +25,14 @@ describe("a notice of disk space", () => {
     ]);
   });
 
-  it("arrives as it was", () => {
+  it("survives encoding and decoding", () => {
     const end: SpaceNotice = { kind: "spaceNotice", refusing: false, short: [] };
     for (const sent of [notice, { ...notice, refusing: false }, end]) {
       expect(serviceFromWire(serviceToWire(sent) as unknown[])).to.deep.equal(sent);
     }
   });
 
-  it("is refused when it names a room that nobody knows", () => {
+  it("is rejected with an unknown free-space state", () => {
     expect(() => serviceFromWire([33, 0, [["n1", 3, true]]])).to.throw(CodecError);
   });
 });

@@ -1,6 +1,6 @@
 /**
  * @module
- * The same tests over plain connections and over TLS, with certificates made once.
+ * Runs the same tests over plain and TLS connections. Certificates are created once.
  */
 
 import { connect, createServer, type Server, type Socket } from "node:net";
@@ -19,11 +19,11 @@ let made: Promise<ReadonlyMap<string, Credentials>> | undefined;
 
 interface Way {
   readonly words: string;
-  /** For the tests of the `describe` in which it is called. */
+  /** Selects this mode for the tests of the enclosing `describe`. */
   use(): void;
 }
 
-/** The same tests run over each. */
+/** The same tests run in each mode. */
 export const ways: readonly Way[] = [
   { words: "without TLS", use: () => undefined },
   {
@@ -44,17 +44,17 @@ export function credentialsBy(authority: KeyPair, { certificate, key }: KeyPair)
   return { cert: certificate, key, ca: authority.certificate };
 }
 
-/** What the node `id` is started with now. */
+/** The TLS configuration of node `id` in the current mode. */
 export function tlsOf(id: string): PortTls {
   return present === null ? { mode: "off" } : { mode: "required", credentials: credentialsOf(id) };
 }
 
-/** A server in the place of the node `id`. */
+/** A server that poses as node `id`. */
 export function serverOf(id: string, onConnection: (socket: Socket) => void): Server {
   return present === null ? createServer(onConnection) : createTlsServer(credentialsOf(id), onConnection);
 }
 
-/** A connection that speaks for the node `id`; `raw` is what carries it. */
+/** A connection that poses as node `id`. `raw` is the underlying TCP socket. */
 export function socketOf(id: string, { host, port }: Address): { readonly socket: Socket; readonly raw: Socket } {
   const raw = connect(port, host).on("error", () => undefined);
   if (present === null) return { socket: raw, raw };

@@ -11,7 +11,7 @@ import {
 import { isIncarnation, isNodeId } from "../../../../src/base/address/node-id.ts";
 
 describe("addresses", () => {
-  it("are read as names, IPv4 and bracketed IPv6 with a port, and written the same way", () => {
+  it("are parsed as names, IPv4 and bracketed IPv6 with a port, and formatted the same way", () => {
     for (const text of ["node-1.example:9091", "127.0.0.1:1", "[::1]:65535", "[fe80::1%eth0]:9"]) {
       const address = parseDialledAddress(text);
       expect(address === null ? null : formatAddress(address)).to.equal(text);
@@ -21,12 +21,12 @@ describe("addresses", () => {
     }
   });
 
-  it("have port 0 where they are listened on, and never where they are dialled", () => {
+  it("may have port 0 for listening, but never for dialling", () => {
     expect(parseAddress("host:0")).to.deep.equal({ host: "host", port: 0 });
     expect(parseDialledAddress("host:0")).to.equal(null);
   });
 
-  it("that mean every address are reached on loopback by this machine, and told to nobody", () => {
+  it("that are wildcards are reached locally on loopback, and never advertised", () => {
     for (const [host, here] of [
       ["0.0.0.0", "127.0.0.1"],
       ["::", "::1"],

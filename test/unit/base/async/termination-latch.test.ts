@@ -5,7 +5,7 @@ import { TerminationLatch } from "../../../../src/base/async/termination-latch.t
 import { untilTrue } from "../../../support/until.ts";
 
 describe("the latch of a thread", () => {
-  it("allows termination only when the call has ended, and lets no other begin", async () => {
+  it("allows termination only when the call has ended, and lets no other start", async () => {
     const latch = new TerminationLatch();
     const [steps, mayEnd] = [new Int32Array(new SharedArrayBuffer(4)), new Int32Array(new SharedArrayBuffer(4))];
     const workerData = { memory: latch.memory, steps, mayEnd };
@@ -17,7 +17,7 @@ describe("the latch of a thread", () => {
       Atomics.store(mayEnd, 0, 1);
       Atomics.notify(mayEnd, 0);
       expect(latch.close(10_000)).to.equal(true);
-      // Tells how many it has woken.
+      // `Atomics.notify` returns the number of threads that it woke.
       await untilTrue("a thread that stands still", () => Atomics.notify(new Int32Array(latch.memory), 0) === 1);
     } finally {
       await worker.terminate();

@@ -1,6 +1,6 @@
 /**
  * @module
- * Who owns a key, and how few keys move when members come and go.
+ * Key ownership, and how few keys move when members join and leave.
  */
 
 import { expect } from "chai";
@@ -14,7 +14,7 @@ const keys = fc.array(fc.string({ minLength: 1, maxLength: 40 }), { minLength: 1
 const membersOf = (ids: readonly string[]): { readonly id: string }[] => ids.map((id) => ({ id }));
 
 describe("the owner of a key", () => {
-  it("is nobody among nobody", () => {
+  it("is undefined without members", () => {
     expect(ownerOf("k", [])).to.equal(undefined);
   });
 
@@ -27,7 +27,7 @@ describe("the owner of a key", () => {
     );
   });
 
-  it("changes only for the keys of a member that goes, and for those that one that comes takes", () => {
+  it("changes only for the keys of a leaving member, and those that a joining member takes over", () => {
     fc.assert(
       fc.property(memberIds, keys, (ids, asked) => {
         const [gone = "", ...rest] = ids;

@@ -1,6 +1,6 @@
 /**
  * @module
- * The cache that fills itself, on a clock of the test.
+ * The read-through cache, on a fake clock.
  */
 
 import { expect } from "chai";
@@ -40,7 +40,7 @@ class Scene {
   }
 }
 
-/** A load that the test ends. */
+/** A load that the test completes. */
 class HeldLoad {
   end: (value: string) => void = () => undefined;
   fail: (cause: Error) => void = () => undefined;
@@ -62,7 +62,7 @@ async function rejection(promise: Promise<unknown>): Promise<Error> {
   );
 }
 
-describe("a cache that fills itself", () => {
+describe("a read-through cache", () => {
   it("loads a key once while it is fresh", async () => {
     const scene = new Scene();
     expect(await scene.get("a", scene.source("1"))).to.equal("1");
@@ -73,7 +73,7 @@ describe("a cache that fills itself", () => {
     expect(scene.loads).to.equal(2);
   });
 
-  it("counts keys and values, and lets the least recently used go first", async () => {
+  it("counts the bytes of keys and values, and evicts the least recently used first", async () => {
     const scene = new Scene();
     for (const key of ["a", "b"]) await scene.get(key, scene.source("x".repeat(49)));
     expect(scene.cache.bytes).to.equal(100);
@@ -83,7 +83,7 @@ describe("a cache that fills itself", () => {
     expect(scene.cache.peek("b")).to.equal(undefined);
   });
 
-  it("gives a value above its bound, does not keep it, and lets nothing go for it", async () => {
+  it("returns a value above its size limit without caching it or evicting others", async () => {
     const scene = new Scene();
     await scene.get("a", scene.source("1"));
     expect(await scene.get("b", scene.source("x".repeat(100)))).to.have.length(100);
@@ -96,7 +96,7 @@ describe("a cache that fills itself", () => {
     expect(scene.counts).to.include({ entries: 1_024, evictions: 476 });
   });
 
-  it("remembers for a short time that a key is not there", async () => {
+  it("briefly caches that a key does not exist", async () => {
     const scene = new Scene();
     expect(await scene.get("a", scene.source(null))).to.equal(null);
     scene.nowMs = 49;
@@ -105,7 +105,7 @@ describe("a cache that fills itself", () => {
     expect(await scene.get("a", scene.source("1"))).to.equal("1");
   });
 
-  it("keeps what is another's no longer than that one says", async () => {
+  it("caches another node's value no longer than that node allows", async () => {
     const scene = new Scene({ staleMs: 1_000 });
     await scene.get("a", scene.source("1", 10));
     scene.nowMs = 10;
@@ -113,7 +113,7 @@ describe("a cache that fills itself", () => {
     expect(await scene.get("a", scene.source("3"))).to.equal("3");
   });
 
-  it("gives a value past its time while it is loaded anew, where it may", async () => {
+  it("serves an expired value while it reloads, if allowed", async () => {
     const scene = new Scene({ staleMs: 500 });
     await scene.get("a", scene.source("1"));
     scene.nowMs = 1_100;
@@ -127,7 +127,7 @@ describe("a cache that fills itself", () => {
     expect(scene.loads).to.equal(1);
   });
 
-  it("loads anew, and waits for it, when the value may not be given any more", async () => {
+  it("reloads and waits when the value may no longer be served", async () => {
     const scene = new Scene({ staleMs: 500 });
     await scene.get("a", scene.source("1"));
     scene.nowMs = 1_500;
@@ -135,8 +135,8 @@ describe("a cache that fills itself", () => {
   });
 });
 
-describe("a load that many wait for", () => {
-  it("is one, and is counted for those who wait", async () => {
+describe("a load with many waiting callers", () => {
+  it("runs once, and counts the callers that share it", async () => {
     const scene = new Scene();
     const source = new HeldLoad();
     const waiting = Array.from({ length: 1_000 }, () => scene.get("a", source.load));
@@ -154,7 +154,7 @@ describe("a load that many wait for", () => {
     expect(await scene.get("a", scene.source("1"))).to.equal("1");
   });
 
-  it("goes on for the others when one has no more time", async () => {
+  it("continues for the others when one caller times out", async () => {
     const scene = new Scene();
     const source = new HeldLoad();
     const patient = scene.cache.load("a", source.load);
@@ -164,7 +164,7 @@ describe("a load that many wait for", () => {
     expect((await patient).value).to.equal("1");
   });
 
-  it("is not kept when the key was forgotten meanwhile, and who comes later does not join it", async () => {
+  it("is not cached if the key was invalidated meanwhile, and later callers do not join it", async () => {
     const scene = new Scene();
     const [before, after] = [new HeldLoad(), new HeldLoad()];
     const early = scene.get("a", before.load);
@@ -177,7 +177,7 @@ describe("a load that many wait for", () => {
     expect(await scene.get("a", scene.source("never"))).to.equal("new");
   });
 
-  it("is not kept when everything was forgotten meanwhile", async () => {
+  it("is not cached if all keys were invalidated meanwhile", async () => {
     const scene = new Scene();
     const source = new HeldLoad();
     const early = scene.get("a", source.load);

@@ -3,7 +3,7 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { isError, messageOf } from "../../../../src/base/errors/caught.ts";
 
-describe("what was caught", () => {
+describe("a caught value", () => {
   it("is an error whatever realm it is from", () => {
     const foreign: unknown = runInNewContext('new TypeError("elsewhere")');
     expect(foreign).to.not.be.instanceOf(Error);
@@ -13,7 +13,7 @@ describe("what was caught", () => {
     expect(messageOf(foreign)).to.equal("elsewhere");
   });
 
-  it("is no error when it is anything else, and says itself", () => {
+  it("is no error when it is anything else, and is described as itself", () => {
     for (const value of ["text", null, undefined, 5]) {
       expect(isError(value), String(value)).to.equal(false);
       expect(messageOf(value)).to.equal(String(value));

@@ -1,6 +1,6 @@
 /**
  * @module
- * The registry of errors: complete by itself, and docs/errors.md has it word for word.
+ * The error registry is complete, and docs/errors.md matches it verbatim.
  */
 
 import { readFileSync } from "node:fs";
@@ -12,7 +12,7 @@ import { type ErrorCode, errorKinds, isErrorCode } from "../../../../src/base/er
 const page = readFileSync(new URL("../../../../../docs/errors.md", import.meta.url), "utf8");
 const codes = Object.keys(errorKinds).filter(isErrorCode);
 
-/** As the page must have it. */
+/** The table row that the page must have for a code. */
 function row(code: ErrorCode): string {
   const { status, title, outcome, advice } = errorKinds[code];
   return `| \`${code}\` | ${status} | ${outcome} | ${title}. | ${advice} |`;
@@ -25,14 +25,14 @@ describe("the registry of errors", () => {
   });
 
   for (const code of codes) {
-    it(`${code} is a refusal or a failure that says what to do`, () => {
+    it(`${code} is a rejection or a failure that says what to do`, () => {
       const { status, title, advice } = errorKinds[code];
       expect(status).to.be.within(400, 599);
       expect(title).to.match(/^[A-Z].*[^.]$/);
       expect(advice).to.match(/\.$/);
     });
 
-    it(`${code} gives its outcome to the error that carries it`, () => {
+    it(`${code} sets the outcome of the error that carries it`, () => {
       expect(new BalsaError(code, "why")).to.include({ code, message: "why", outcome: errorKinds[code].outcome });
     });
   }

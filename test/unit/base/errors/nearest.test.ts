@@ -2,10 +2,10 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { nearest } from "../../../../src/base/errors/nearest.ts";
 
-describe("the name that was meant", () => {
+describe("the suggested name", () => {
   const names = ["data", "log", "allowedHosts", "tickMs"];
 
-  it("is the one with the fewest edits, whatever the capitals and dashes", () => {
+  it("is the one with the fewest edits, ignoring case and dashes", () => {
     expect(nearest("dta", names)).to.equal("data");
     expect(nearest("allowed-host", names)).to.equal("allowedHosts");
     expect(nearest("tickms", names)).to.equal("tickMs");

@@ -4,7 +4,7 @@ import { quoted, shownPath, withoutSecrets } from "../../../../src/base/errors/s
 import { leakIn, secrets, seededBytes } from "../../../support/secrets.ts";
 
 describe("secrets in messages", () => {
-  it("are removed in every form, also when quoted or shortened, and JSON stays valid", () => {
+  it("are removed in every form, even when quoted or shortened, and JSON stays valid", () => {
     for (const [name, each] of Object.entries(secrets)) {
       const message = `cannot open '/srv/application/current/${each.given}' or\n${JSON.stringify(each.given)}: sorry`;
       expect(leakIn(withoutSecrets(message), each), name).to.equal(undefined);

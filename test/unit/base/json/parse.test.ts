@@ -9,10 +9,10 @@ const faults: readonly (readonly [what: string, text: string, why: RegExp])[] = 
   ["a comment", '{\r\n  // why\r\n  "a": 1}', /^line 2, column 3: JSON has no comments$/],
   ["a comment of several lines", '{"a": /* why */ 1}', /^line 1, column 7: JSON has no comments$/],
   ["a comment as in YAML", '# why\n{"a": 1}', /^line 1, column 1: JSON has no comments$/],
-  ["single quotes", "{'a': 1}", /^line 1, column 2: texts and names stand in double quotes \("\), not in '$/],
-  ["typographic quotes", "{“a”: 1}", /^line 1, column 2: texts and names stand in double quotes \("\), not in “$/],
-  ["a name without quotes", "{a: 1}", /^line 1, column 2: a name stands in double quotes$/],
-  ["a text without quotes", '{"a": hello}', /^line 1, column 7: hello is no value: a text stands in double quotes$/],
+  ["single quotes", "{'a': 1}", /^line 1, column 2: strings and names need double quotes \("\), not '$/],
+  ["typographic quotes", "{“a”: 1}", /^line 1, column 2: strings and names need double quotes \("\), not “$/],
+  ["a name without quotes", "{a: 1}", /^line 1, column 2: a name needs double quotes$/],
+  ["a text without quotes", '{"a": hello}', /^line 1, column 7: hello is not a value: a string needs double quotes$/],
   ["a word of Python", '{"a": True}', /^line 1, column 7: True is written true$/],
   ["a number that is none", '{"a": NaN}', /^line 1, column 7: JSON has no NaN$/],
   ["code in Markdown", '```json\n{"a": 1}\n```', /^line 1, column 1: the marks around code in Markdown are no JSON$/],
@@ -27,7 +27,7 @@ const faults: readonly (readonly [what: string, text: string, why: RegExp])[] = 
   ["a number without its zero", '{"a": .5}', /^line 1, column 7: \.5 is not a number/],
   ["a text that is cut off", '{"a": "b', /^line 1, column 7: the text that begins here has no closing quote/],
   ["an object that is cut off", '{"a": [1,\n', /^line 2, column 1: it ends here, and a \[ is still open/],
-  ["the wrong bracket", '{"a": [1}', /^line 1, column 9: this } stands where the ] for a \[ is due$/],
+  ["the wrong bracket", '{"a": [1}', /^line 1, column 9: this } is where the ] for a \[ is expected$/],
   ["a second value", '{"a": 1}\n{"a": 2}', /^line 2, column 1: something follows the end of the JSON$/],
   ["a space that is none", '{\u00a0"a": 1}', /^line 1, column 2: the character U\+00A0 is no white space in JSON$/],
   ["nothing", " \n", /^line 2, column 1: there is nothing in it$/],
@@ -64,7 +64,7 @@ describe("JSON", () => {
     );
   });
 
-  it("is read in one go, however deep or long it is", () => {
+  it("is read in one pass, however deep or long it is", () => {
     const deep = "[".repeat(1_000_000);
     expect(findFault(deep)?.why).to.match(/still open/);
     expect(findFault(`"${"\\\\".repeat(500_000)}`)?.why).to.match(/no closing quote/);

@@ -3,7 +3,7 @@ import { describe, it } from "mocha";
 import { inspectNames } from "../../../../src/base/json/repeated-name.ts";
 
 describe("names in JSON", () => {
-  it("are found where one object has them for the second time", () => {
+  it("are reported where an object repeats them", () => {
     expect(inspectNames('{"a": {"b": 1}, "b": ["a", "a"]}')).to.deep.equal({ kind: "fine" });
     expect(inspectNames('{"a": 1, "\\u0061" : 2, "b": 1, "b": 2}')).to.deep.equal({
       kind: "repeated",
@@ -13,7 +13,7 @@ describe("names in JSON", () => {
     expect(inspectNames('[{"\\"": {"x": 1, "x": 1}}]')).to.deep.equal({ kind: "repeated", name: "x", at: 17 });
   });
 
-  it("are not looked for beyond the bounds, whatever the text is", () => {
+  it("are not searched for beyond the limits, whatever the text is", () => {
     const bounds = { marksMax: 10, depthMax: 3 };
     expect(inspectNames("[[[]]]", bounds).kind).to.equal("fine");
     expect(inspectNames("[[[[", bounds).kind).to.equal("tooDeep");

@@ -25,7 +25,7 @@ describe("bytes as JSON text", () => {
     }
   }
 
-  it("say where they are neither", () => {
+  it("report the position where they are neither", () => {
     const latin1 = Buffer.from('{\n  "ok": "\u00ef\u00bf\u00bd",\n  "name": "Jos\u00e9"}', "latin1");
     const why = "line 3, column 15: the byte 0xe9 is not UTF-8; save the text as UTF-8";
     expect(decodeJsonText(latin1)).to.deep.equal({ kind: "fault", why });

@@ -14,7 +14,7 @@ describe("certificates", () => {
     authority = await createAuthority({});
   });
 
-  it("of a node and a client are taken in a mutual TLS handshake, for each host that the node has", async () => {
+  it("of a node and a client are accepted in a mutual TLS handshake, for each of the node's hosts", async () => {
     const node = await issueNode(authority, { id: "n.1_a", hosts: ["localhost", "127.0.0.1", "N1.Example"] });
     const client = await issueClient(authority, { name: 'a "client", \\#1' });
     const handshake = await shake(node, client, authority);
@@ -29,20 +29,20 @@ describe("certificates", () => {
     expect(parsed.checkHost("n2.example")).to.equal(undefined);
   });
 
-  it("of a node identify it in both directions of a link, and a client's never serves", async () => {
+  it("of a node identify it in both directions of a link, and a client's cannot act as a server", async () => {
     const node = await issueNode(authority, { id: "n1", hosts: ["localhost"] });
     const client = await issueClient(authority, { name: "ci" });
     expect((await shake(node, node, authority)).client.subjectaltname).to.include("URI:balsa://node/n1");
     expect(await failure(shake(client, node, authority))).to.match(/purpose/);
   });
 
-  it("of another authority are refused, also under the same name", async () => {
+  it("of another CA are rejected, also under the same name", async () => {
     const [first, second] = [await createAuthority({ name: "ours" }), await createAuthority({ name: "ours" })];
     const node = await issueNode(second, { id: "n1", hosts: ["localhost"] });
     expect(await failure(shake(node, node, first))).to.match(/unable to verify the first certificate/);
   });
 
-  it("can be appended to each other as files are, and each counts", async () => {
+  it("can be concatenated, and each one counts", async () => {
     const second = await createAuthority({});
     const both = { ...authority, certificate: authority.certificate + second.certificate };
     for (const signer of [authority, second]) {
@@ -51,7 +51,7 @@ describe("certificates", () => {
     }
   });
 
-  it("last as long as asked for, and never longer than their authority", async () => {
+  it("last as long as requested, and never longer than their CA", async () => {
     const short = await createAuthority({ days: 30 });
     const lifetimes = [
       [authority, 3650],
@@ -66,7 +66,7 @@ describe("certificates", () => {
     }
   });
 
-  it("are refused in words for options that cannot be, and for what is no authority", async () => {
+  it("are not issued for invalid options or a non-CA issuer, with a clear error", async () => {
     const node = await issueNode(authority, { id: "n1", hosts: [] });
     const other = await createAuthority({});
     const refused: readonly (readonly [Promise<KeyPair>, RegExp])[] = [
@@ -75,7 +75,7 @@ describe("certificates", () => {
       [issueClient(authority, { name: "a\nb" }), /1 to 64 printable/],
       [issueNode(authority, { id: "a b", hosts: [] }), /not a node's id/],
       [issueNode(authority, { id: "n1", hosts: ["0.0.0.0"] }), /every address/],
-      [issueNode(node, { id: "n2", hosts: [] }), /no authority's/],
+      [issueNode(node, { id: "n2", hosts: [] }), /not a CA's/],
       [issueNode({ ...authority, key: other.key }, { id: "n2", hosts: [] }), /another certificate/],
       [issueNode({ certificate: "", key: "" }, { id: "n2", hosts: [] }), /cannot be read/],
     ];
@@ -92,7 +92,7 @@ async function failure(attempt: Promise<unknown>): Promise<string> {
   return "no failure";
 }
 
-/** What each side of one handshake has verified of the other. */
+/** Runs one handshake, and returns what each side verified about the other. */
 async function shake(
   server: KeyPair,
   client: KeyPair,

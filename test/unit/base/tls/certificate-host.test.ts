@@ -21,7 +21,7 @@ describe("the hosts of a certificate", () => {
     for (const [text, kind, value] of read) expect(parseCertificateHost(text), text).to.deep.equal({ kind, value });
   });
 
-  it("are refused in words when no client could reach them by that", () => {
+  it("are rejected with a clear error when no client could use them", () => {
     const refused: readonly (readonly [string, RegExp])[] = [
       ["", /empty/],
       ["0.0.0.0", /every address/],

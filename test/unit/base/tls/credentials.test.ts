@@ -14,7 +14,7 @@ import {
 } from "../../../../src/base/tls/credentials.ts";
 import { makeAuthority, makeCertificate, makeNodeCertificate } from "../../../support/certificates.ts";
 
-/** Credentials as most have them: each in a file. */
+/** The usual form of credentials: one file each. */
 type Paths = Readonly<Record<"cert" | "key", string>> & { readonly ca?: string };
 
 describe("credentials in files", () => {
@@ -41,7 +41,7 @@ describe("credentials in files", () => {
     return ca === undefined ? files : { ...files, ca: await file("ca.pem", ca) };
   }
 
-  /** The message of the refusal. */
+  /** Returns the error message. */
   async function refusalOf(files: CredentialFiles): Promise<string> {
     const refused = await readCredentials(files).then(
       () => expect.fail("the files were taken"),
@@ -51,7 +51,7 @@ describe("credentials in files", () => {
     return (refused as StartError).message;
   }
 
-  it("gives what TLS takes", async () => {
+  it("are loaded in the form that TLS accepts", async () => {
     const credentials = await readCredentials(await filesOf(node.cert, node.key, authority.cert));
     expect(credentials).deep.equal({ cert: node.cert, key: node.key, ca: authority.cert });
     createSecureContext(credentials);
@@ -84,7 +84,7 @@ describe("credentials in files", () => {
     expect(await readCredentials({ cert: both, key: both })).deep.equal({ cert: node.cert, key: node.key });
   });
 
-  it("takes what such files hold instead of their paths, and shows no key in a refusal", async () => {
+  it("accepts file contents instead of paths, and shows no key in an error", async () => {
     expect(await readCredentials({ cert: Buffer.from(node.cert), key: node.key })).deep.equal({
       cert: node.cert,
       key: node.key,
@@ -103,7 +103,7 @@ describe("credentials in files", () => {
     expect(cert).equal(leaf.cert + lower.cert + between.cert);
   });
 
-  it("tells the first day on which the certificate or one above it ends", async () => {
+  it("reports the earliest expiry in the certificate chain", async () => {
     const between = makeCertificate({ name: "between", issuer: authority, isAuthority: true, toDays: 5 });
     const renewed = makeCertificate({ ...between, issuer: authority, isAuthority: true, toDays: 9 });
     const leaf = makeNodeCertificate(between, "n1", 20);
@@ -123,19 +123,19 @@ describe("credentials in files", () => {
     expect(warning).contain(files.key).and.contain("chmod 600");
   });
 
-  it("takes a certificate that has ended, or has not begun, with a warning", async () => {
+  it("accepts an expired or not yet valid certificate with a warning", async () => {
     const ended = makeCertificate({ name: "n1", issuer: authority, fromDays: -9, toDays: -2 });
     const files = await filesOf(ended.cert, ended.key);
     const day = new Date(ended.certificate.validTo).toISOString().slice(0, 10);
     expect((await inspectCredentials(files)).warnings.join()).contain(
-      `${files.cert}: this certificate ended on ${day}`,
+      `${files.cert}: this certificate expired on ${day}`,
     );
     const early = makeCertificate({ name: "n1", issuer: authority, fromDays: 2, toDays: 9 });
     const { warnings } = await inspectCredentials(await filesOf(early.cert, early.key));
-    expect(warnings.join()).contain(`${files.cert}: this certificate begins on`);
+    expect(warnings.join()).contain(`${files.cert}: this certificate becomes valid on`);
   });
 
-  it("warns of a certificate that is one for clients", async () => {
+  it("warns of a client-only certificate", async () => {
     const client = makeCertificate({ name: "ci", issuer: authority, usages: ["1.3.6.1.5.5.7.3.2"] });
     const { warnings } = await inspectCredentials(await filesOf(client.cert, client.key));
     expect(warnings.join()).contain("node.pem: this certificate is one for clients");
@@ -189,9 +189,9 @@ describe("credentials in files", () => {
       expect(await refusalOf(files)).equal(`${files.cert}: TLS cannot use it (ee key too small)`);
     });
 
-    it("the authority's file holds no certificate", async () => {
+    it("the CA's file holds no certificate", async () => {
       const files = await filesOf(node.cert, node.key, node.key);
-      expect(await refusalOf(files)).equal(`${files.ca}: it holds no certificate of an authority`);
+      expect(await refusalOf(files)).equal(`${files.ca}: it holds no CA certificate`);
     });
   });
 });

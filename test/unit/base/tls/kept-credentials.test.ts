@@ -46,7 +46,7 @@ describe("credentials whose files are replaced", () => {
     return await KeptCredentials.read({ cert, key }, (level, message) => void said.push(`${level} ${message}`));
   }
 
-  it("are taken up once both are there, without a word in between", async () => {
+  it("are reloaded once both files are there, without a log line in between", async () => {
     const kept = await keep(first);
     const nowMs = Date.now();
     expect(await kept.look(nowMs)).equal(false);
@@ -57,11 +57,11 @@ describe("credentials whose files are replaced", () => {
     expect(await kept.look(nowMs + secondMs)).equal(true);
     expect(kept.newest).deep.equal({ cert: second.cert, key: second.key });
     const day = new Date(second.certificate.validTo).toISOString().slice(0, 10);
-    expect(said).deep.equal([`info ${cert}: taken up anew; this certificate ends on ${day}`]);
+    expect(said).deep.equal([`info ${cert}: reloaded; this certificate expires on ${day}`]);
     expect(await kept.look(nowMs + secondMs)).equal(false);
   });
 
-  it("are taken up when a link is switched, as Kubernetes does", async () => {
+  it("are reloaded when a symbolic link is switched, as Kubernetes does", async () => {
     for (const [name, node] of [
       ["1", first],
       ["2", second],
@@ -82,7 +82,7 @@ describe("credentials whose files are replaced", () => {
     expect(kept.newest.cert).equal(second.cert);
   });
 
-  it("stay as they were while the new ones are broken, which is said once, and again when they are in order", async () => {
+  it("stay in use while the new ones are broken, which is logged once, and again on recovery", async () => {
     const kept = await keep(first);
     const nowMs = Date.now();
     await save(cert, "-----BEGIN CERT");
@@ -97,21 +97,21 @@ describe("credentials whose files are replaced", () => {
     expect(said[1]).contain("node.pem: there is no such file");
     await save(cert, first.cert);
     expect(await kept.look(nowMs + 50 * secondMs)).equal(false);
-    expect(said[2]).contain("in order again");
+    expect(said[2]).contain("valid again");
   });
 
-  it("are not exchanged for a certificate that has ended", async () => {
+  it("are not replaced by an expired certificate", async () => {
     const kept = await keep(first);
     const ended = makeCertificate({ name: "n1", issuer: authority, fromDays: -9, toDays: -2 });
     await save(cert, ended.cert);
     await save(key, ended.key);
     expect(await kept.look(Date.now())).equal(false);
     await kept.look(Date.now() + 20 * secondMs);
-    expect(said.join()).contain("this certificate ended on");
+    expect(said.join()).contain("this certificate expired on");
     expect(kept.newest.cert).equal(first.cert);
   });
 
-  it("are not exchanged for what the other nodes would refuse, until these accept it", async () => {
+  it("are not replaced by ones that other nodes would reject, until they accept them", async () => {
     const other = makeAuthority("new authority");
     const ca = join(directory, "ca.pem");
     await save(ca, authority.cert);
@@ -122,7 +122,7 @@ describe("credentials whose files are replaced", () => {
     const nowMs = Date.now();
     for (const [node, why] of [
       [makeNodeCertificate(authority, "n2"), "has for other nodes is that of n2"],
-      [makeNodeCertificate(other, "n1"), "of an authority that n1 itself does not accept"],
+      [makeNodeCertificate(other, "n1"), "from a CA that n1 itself does not trust"],
     ] as const) {
       await save(cert, node.cert);
       await save(key, node.key);
@@ -137,7 +137,7 @@ describe("credentials whose files are replaced", () => {
     expect(await kept.look(nowMs + 30 * secondMs)).equal(true);
   });
 
-  it("tell their end in time, ever more often, and once that they have ended", async () => {
+  it("warn of their expiry increasingly often, and once after it", async () => {
     const kept = await keep(makeCertificate({ name: "n1", issuer: authority, fromDays: 0, toDays: 90 }));
     const nowMs = Date.now();
     const daysWithWords: number[] = [];
@@ -147,7 +147,7 @@ describe("credentials whose files are replaced", () => {
       if (said.length > before) daysWithWords.push(day);
     }
     expect(daysWithWords).deep.equal([72, 81, 86, 88, 89, 90]);
-    expect(said[0]).match(/^warn .*node\.pem: this certificate ends on \d{4}-\d\d-\d\d, in 17 days; renew it$/);
-    expect(said.at(-1)).match(/^error .*node\.pem: this certificate ended on /);
+    expect(said[0]).match(/^warn .*node\.pem: this certificate expires on \d{4}-\d\d-\d\d, in 17 days; renew it$/);
+    expect(said.at(-1)).match(/^error .*node\.pem: this certificate expired on /);
   });
 });

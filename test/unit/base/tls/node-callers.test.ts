@@ -15,7 +15,7 @@ const nodes = makeAuthority("nodes");
 const clients = makeAuthority("clients");
 const n1 = makeNodeCertificate(nodes, "n1");
 
-describe("who calls", () => {
+describe("the identity of a caller", () => {
   const open: { destroy?(): unknown; close?(): unknown }[] = [];
   afterEach(() => {
     for (const one of open.splice(0)) {
@@ -24,7 +24,7 @@ describe("who calls", () => {
     }
   });
 
-  /** The accepted end of a connection whose client shows that certificate, and those behind it. */
+  /** The server end of a connection whose client presents this certificate chain. */
   async function connectionOf(shown: readonly MadeCertificate[]): Promise<Socket> {
     const { cert, key } = n1;
     const ca = [nodes.cert, clients.cert];
@@ -43,14 +43,14 @@ describe("who calls", () => {
     return socket;
   }
 
-  it("is a node that shows a certificate of the nodes' authority, also through another", async () => {
+  it("is a node if it presents a certificate from the nodes' CA, also through an intermediate", async () => {
     const callers = new NodeCallers(nodes.cert);
     expect(callers.idOf(await connectionOf([n1]))).to.equal("n1");
     const between = makeCertificate({ name: "between", issuer: nodes, isAuthority: true });
     expect(callers.idOf(await connectionOf([makeNodeCertificate(between, "n2"), between]))).to.equal("n2");
   });
 
-  it("is nobody without a certificate, with a client's, or with one that only the clients' authority has signed", async () => {
+  it("is none without a certificate, with a client certificate, or with one signed only by the clients' CA", async () => {
     const callers = new NodeCallers(nodes.cert);
     expect(callers.idOf(await connectionOf([]))).to.equal(undefined);
     expect(callers.idOf(await connectionOf([makeCertificate({ name: "n1", issuer: nodes })]))).to.equal(undefined);
@@ -59,7 +59,7 @@ describe("who calls", () => {
     expect(callers.idOf(await connectionOf([makeNodeCertificate(namesake, "n1")]))).to.equal(undefined);
   });
 
-  it("is nobody without a certificate when it resumes a session, which Node.js 20 counts as authorized", async () => {
+  it("is none for a resumed session without a certificate, which Node.js 20 counts as authorized", async () => {
     const { cert, key } = n1;
     const server = createServer({ cert, key, ca: nodes.cert, requestCert: true, rejectUnauthorized: false });
     open.push(server.listen(0, "127.0.0.1"));
@@ -77,19 +77,19 @@ describe("who calls", () => {
     expect(new NodeCallers(nodes.cert).idOf(socket)).to.equal(undefined);
   });
 
-  it("is nobody any more once its connection is closed", async () => {
+  it("is none once its connection is closed", async () => {
     const socket = await connectionOf([n1]);
     socket.destroy();
     expect(new NodeCallers(nodes.cert).idOf(socket)).to.equal(undefined);
   });
 
-  it("is a member by the host that its certificate names", async () => {
+  it("is the member whose host its certificate names", async () => {
     const socket = await connectionOf([makeCertificate({ name: "x", issuer: nodes, hosts: ["n2.example"] })]);
     expect(new NodeCallers(nodes.cert).idOf(socket, [["n2", "n2.example"]])).to.equal("n2");
     expect(new NodeCallers(nodes.cert).idOf(socket)).to.equal(undefined);
   });
 
-  it("is judged anew when the nodes' authority is replaced", async () => {
+  it("is validated again when the nodes' CA is replaced", async () => {
     const callers = new NodeCallers(nodes.cert);
     const socket = await connectionOf([n1]);
     expect(callers.idOf(socket)).to.equal("n1");

@@ -30,7 +30,7 @@ describe("TLS on connections that another server has accepted", () => {
   });
   afterEach(() => server.close());
 
-  it("answers each of many at once", async () => {
+  it("serves many at once", async () => {
     const greet = async (): Promise<string> => {
       const client = connectTls({ port, host: "127.0.0.1", ca: authority.cert });
       const [chunk] = (await once(client, "data")) as [Buffer];
@@ -41,7 +41,7 @@ describe("TLS on connections that another server has accepted", () => {
     expect(failures).to.deep.equal([]);
   });
 
-  it("tells once of a handshake that fails, and with whom", async () => {
+  it("reports a failed handshake once, with the peer's address", async () => {
     for (const [bytes, words] of [
       [Buffer.from([22, 3, 1, 0, 5]), "127.0.0.1: the connection was closed"],
       [Buffer.from("GET / HTTP/1.1\r\n\r\n"), "http request"],
@@ -82,7 +82,7 @@ describe("the first byte of a connection", () => {
     [[0, 0, 0, 9], false],
     [[...Buffer.from("GET /")], false],
   ] as const) {
-    it(`says that ${JSON.stringify(bytes)} begins ${isTls ? "TLS" : "a plain one"}, and is still to be read`, async () => {
+    it(`shows that ${JSON.stringify(bytes)} starts ${isTls ? "TLS" : "a plain one"}, and remains readable`, async () => {
       const found = new Promise<boolean>((resolve) => onFirstByte(accepted, resolve));
       client.end(Buffer.from(bytes));
       expect(await found).to.equal(isTls);
@@ -93,7 +93,7 @@ describe("the first byte of a connection", () => {
     });
   }
 
-  it("is awaited in vain when the connection ends without one", async () => {
+  it("is not reported when the connection ends without one", async () => {
     let calls = 0;
     onFirstByte(accepted, () => {
       calls += 1;

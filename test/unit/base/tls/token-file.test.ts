@@ -16,7 +16,7 @@ describe("a token file", () => {
   });
   afterEach(() => rm(directory, { recursive: true }));
 
-  it("gives the newest token, and the previous one while the file is missing or invalid", async () => {
+  it("returns the newest token, and the previous one while the file is missing or invalid", async () => {
     const file = TokenFile.of(path, "first");
     expect(await file?.read()).to.equal("first");
     for (const content of [Buffer.from("\ufeffsecond\r\n", "utf16le"), "", "an error message"]) {

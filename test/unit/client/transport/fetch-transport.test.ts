@@ -1,6 +1,6 @@
 /**
  * @module
- * Requests over fetch: which URLs they ask for, what counts as sent, and answers that break off.
+ * Requests over fetch: their URLs, what counts as sent, and truncated responses.
  */
 
 import { expect } from "chai";
@@ -33,7 +33,7 @@ describe("the transport over fetch", () => {
     await Promise.all(open.splice(0).map((one) => one.close()));
   });
 
-  it("asks for every key that a URL can name, and for no other", async () => {
+  it("requests every key that a URL can name, and no other", async () => {
     const { node, client } = await start(acceptPut);
     for (const key of ["a/b", "a/../b", "../", "x/.", "a?b=c#d", "%2e"]) await client.put(key, "", { ttl: "2s" });
     const keys = node.asked.map(({ path }) => decodeURIComponent(path.replace("/key/", "").replace("?ttl=2000ms", "")));
@@ -57,7 +57,7 @@ describe("the transport over fetch", () => {
     expect(late).to.include({ code: "TIMEOUT", outcome: "unknown" });
   });
 
-  it("tells what a node refuses, and ends what is under way when it is closed", async () => {
+  it("reports a node's errors, and aborts requests in flight when it is closed", async () => {
     const { client } = await start((_, response) => problem(response, 507, "STORAGE_FULL", "not-applied"));
     expect(await client.put("a", "1").catch((cause: unknown) => cause)).to.include({ code: "STORAGE_FULL" });
     const silent = await start(() => undefined);
@@ -79,7 +79,7 @@ describe("the transport over fetch", () => {
     );
   });
 
-  it("says so where there is no fetch", async () => {
+  it("reports that fetch is missing", async () => {
     const { client } = await start(acceptPut);
     const { fetch } = globalThis;
     Reflect.deleteProperty(globalThis, "fetch");

@@ -1,6 +1,6 @@
 /**
  * @module
- * Requests over node:http: what counts as sent, and errors that come when nobody waits any more.
+ * Requests over node:http: what counts as sent, and errors that arrive after the caller has stopped waiting.
  */
 
 import { getEventListeners } from "node:events";
@@ -37,7 +37,7 @@ describe("the transport over node:http", () => {
     const node = await silentNode();
     const unknownName = (_: string, __: object, found: (error: Error) => void): void =>
       found(Object.assign(new Error("getaddrinfo ENOTFOUND"), { code: "ENOTFOUND" }));
-    // An address of documentation, which this machine does not have: the connection fails before it begins.
+    // A documentation address that this machine does not have, so the connection fails before it starts.
     const cases = [{ localAddress: "192.0.2.1" }, { lookup: unknownName }] as const;
     for (const options of cases) {
       const transport = new NodeTransport(options as ConstructorParameters<typeof NodeTransport>[0]);
@@ -52,7 +52,7 @@ describe("the transport over node:http", () => {
     expect(node.asked).to.have.length(0);
   });
 
-  it("refuses a body that cannot be sent, and leaves no request behind whose error nobody hears", async () => {
+  it("rejects a body that cannot be sent, and leaves no request with an unhandled error", async () => {
     const node = await silentNode();
     const transport = new NodeTransport();
     const body = 5 as unknown as Uint8Array;
@@ -63,7 +63,7 @@ describe("the transport over node:http", () => {
     await new Promise(setImmediate);
   });
 
-  it("fails with what is left of an answer that breaks off between its head and its body", async () => {
+  it("fails on a response that is cut off between its head and its body", async () => {
     const node = await startFakeNode((_, response) => {
       response.writeHead(200, { "content-length": "10" }).write("half", () => response.destroy());
     });
@@ -75,8 +75,8 @@ describe("the transport over node:http", () => {
   });
 });
 
-describe("a program that ignores what a call was refused for", () => {
-  it("goes on when the client is closed", async () => {
+describe("a program that ignores a call's rejection", () => {
+  it("keeps running when the client is closed", async () => {
     const node = await startFakeNode(() => undefined);
     const body = `client.put("visits", 5).catch(() => {});
       client.put("visits", "5").catch(() => {});

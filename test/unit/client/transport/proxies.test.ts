@@ -73,7 +73,7 @@ for (const [transport, Client] of [["node:http", BalsaClient] as const, ["fetch"
       expect(pathsAt(proxy).map(decodeURIComponent)).to.deep.equal(["/key/../../a"]);
     });
 
-    it("does not take the route of keys for a prefix, which would rename every key", async () => {
+    it("does not mistake the key route for a prefix, which would rename every key", async () => {
       const node = await start(accept);
       for (const path of ["/key", "/key/", "/staging/key/", "/monkey"])
         await clientOf([`${node.endpoint}${path}`]).put("a", "1");
@@ -117,7 +117,7 @@ for (const [transport, Client] of [["node:http", BalsaClient] as const, ["fetch"
       });
     });
 
-    it("takes a password without a scheme for https, unless it stays on this machine", () => {
+    it("assumes https for a password without a scheme, except on loopback", () => {
       const { endpoints } = clientOf(["u:p@db.example:8091", "u:p@localhost:8091/x", "db.example/a@b"]);
       expect(endpoints.map(({ protocol }) => protocol)).to.deep.equal(["https:", "http:", "http:"]);
     });
@@ -158,7 +158,7 @@ for (const [transport, Client] of [["node:http", BalsaClient] as const, ["fetch"
       expect(node.asked).to.have.length(1);
     });
 
-    it("does not take a node's own 502 for a proxy's", async () => {
+    it("does not mistake a node's own 502 for a proxy's", async () => {
       const node = await start((_, response) => problem(response, 502, "SOURCE_FAILED", "not-applied"));
       expect(await failureOf(clientOf([node.endpoint]).cache("g").get("a"))).to.include({ code: "SOURCE_FAILED" });
     });

@@ -1,6 +1,6 @@
 /**
  * @module
- * Nodes with TLS: whom the client talks to, and what it says when something is wrong with a certificate.
+ * Nodes with TLS: which ones the client trusts, and its errors for bad certificates.
  */
 
 import { once } from "node:events";
@@ -88,8 +88,8 @@ describe("a client of nodes with TLS", () => {
     const expired = await expiredPair("127.0.0.1");
     const asClient = await issueClient(authority, { name: "ci" });
     const cases: readonly (readonly [KeyPair | undefined, Partial<ClientOptions>, RegExp])[] = [
-      [node, { tls: {} }, /authority that is not trusted here.*\(ca\.crt\)/],
-      [node, { tls: { ca: other.certificate } }, /authority that is not trusted here/],
+      [node, { tls: {} }, /CA that is not trusted here.*\(ca\.crt\)/],
+      [node, { tls: { ca: other.certificate } }, /CA that is not trusted here/],
       [elsewhere, {}, /not for 127\.0\.0\.1, but for n1\.example, 10\.0\.0\.1: /],
       [expired, { tls: { ca: expired.certificate } }, /has expired: renew it/],
       [asClient, {}, /one for clients/],
@@ -106,7 +106,7 @@ describe("a client of nodes with TLS", () => {
     }
   });
 
-  it("follows a redirect of a node that has turned to TLS, and none that leaves TLS", async () => {
+  it("follows a redirect to a node that has switched to TLS, but none away from TLS", async () => {
     const secure = await start(answerValue, node);
     const plain = await start((_, response) => response.writeHead(307, { location: `${secure.endpoint}/key/a` }).end());
     const endpoints = [plain.endpoint, secure.endpoint.replace("https:", "http:")];
@@ -123,7 +123,7 @@ describe("a client of nodes with TLS", () => {
     expect(bare.asked).to.have.length(0);
   });
 
-  it("gives a handshake more time than a machine that does not answer", async () => {
+  it("gives a handshake more time than a machine that does not respond", async () => {
     const tls = { cert: node.certificate, key: node.key };
     const secure = createSecureServer(tls, (_, response) => answerValue({} as never, response));
     const busy = createServer().listen(0, "127.0.0.1");
@@ -133,14 +133,14 @@ describe("a client of nodes with TLS", () => {
     const clock = fakeClock();
     const text = clientOf(`https://127.0.0.1:${port}`).getText("a");
     const [socket] = (await once(busy, "connection")) as [Socket];
-    // The first bytes of the handshake show that the client knows of its connection.
+    // The first bytes of the handshake show that the client has seen the connection open.
     await once(socket, "readable");
     clock.tick(4_000);
     secure.emit("connection", socket);
     expect(await text).to.equal("value");
   });
 
-  it("shows its token to its endpoints alone", async () => {
+  it("sends its token only to its endpoints", async () => {
     const [own, foreign] = [await start(answerJsonObject), await start(answerJsonObject)];
     const client = clientOf(own.endpoint, { token: " secret\n" });
     await client.status(new URL(own.endpoint));
@@ -149,7 +149,7 @@ describe("a client of nodes with TLS", () => {
     expect(foreign.asked[0]?.headers).not.to.have.property("authorization");
   });
 
-  it("shows no token on a plain connection to another machine unless the endpoint says http", () => {
+  it("sends no token on a plain connection to another machine unless the endpoint says http", () => {
     const protocolOf = (endpoint: string, token?: string): string | undefined => {
       const client = new BalsaClient({ endpoints: [endpoint], token });
       client.close();
@@ -164,7 +164,7 @@ describe("a client of nodes with TLS", () => {
       expect(protocolOf(endpoint, "secret"), endpoint).to.equal("http:");
   });
 
-  it("refuses what is no certificate and no token before it asks, without showing it", () => {
+  it("rejects a malformed certificate or token before any request, without revealing it", () => {
     for (const [options, why] of [
       [{ tls: { ca: 5 as never } }, /tls\.ca has to be the path of a PEM file/],
       [{ tls: { cert: node.certificate } }, /tls\.cert and tls\.key go together/],
@@ -178,13 +178,13 @@ describe("a client of nodes with TLS", () => {
     }
   });
 
-  it("trusts another authority once it is in the file, without a restart", async () => {
+  it("trusts another CA once it is in the file, without a restart", async () => {
     const directory = await mkdtemp(join(tmpdir(), "balsa-client-"));
     const ca = join(directory, "ca.crt");
     await writeFile(ca, other.certificate);
     const { endpoint } = await start(answerValue, node);
     const client = clientOf(endpoint, { tls: { ca } });
-    expect((await failureOf(client.get("a"))).message).to.match(/authority that is not trusted here/);
+    expect((await failureOf(client.get("a"))).message).to.match(/CA that is not trusted here/);
     await writeFile(ca, `${other.certificate.trim()}${authority.certificate}`);
     await failureOf(client.get("a"));
     expect(await client.getText("a")).to.equal("value");
@@ -193,7 +193,7 @@ describe("a client of nodes with TLS", () => {
     await rm(directory, { recursive: true });
   });
 
-  it("reads the files that it is given by their paths, and says which of them cannot be used", async () => {
+  it("reads files given by path, and names the one that is unusable", async () => {
     const { endpoint } = await start(answerValue, node);
     const directory = await mkdtemp(join(tmpdir(), "balsa-client-"));
     const ca = join(directory, "ca.crt");

@@ -7,8 +7,8 @@ import { type ListedMember, LostPlace, obstacleFor } from "../../../../src/clust
 import { plainCalls } from "../../../support/cluster/plain-calls.ts";
 import { failureOf } from "../../../support/until.ts";
 
-describe("the place of a node that has lost its data", () => {
-  it("is gone only when a leader's cluster does not list it, not when a node names nobody yet", async () => {
+describe("the membership of a node that has lost its data", () => {
+  it("is gone only when a cluster with a leader does not list it, not when a node lists no members yet", async () => {
     const leader = {
       id: "n1",
       httpAddr: "a:1",
@@ -28,10 +28,10 @@ describe("the place of a node that has lost its data", () => {
     const url = `http://127.0.0.1:${address !== null && typeof address === "object" ? address.port : 0}`;
     const said: string[] = [];
     const say = (_: string, message: string): void => void said.push(message);
-    const surroundings = { calls: plainCalls, peers: [], say, silenceMs: 0 };
+    const surroundings = { calls: plainCalls, peers: [], logMessage: say, silenceMs: 0 };
     const place = new LostPlace({ nodeId: "n3", clusterId: "c", incarnation: "old" }, [url], surroundings);
     expect(String(await failureOf(place.awaitConsent(null, 0)))).to.match(/^StartError: n3 was removed/);
-    expect(said).to.deep.equal(["waiting to be refilled: no leader answers"]);
+    expect(said).to.deep.equal(["waiting to be refilled: no leader responds"]);
     server.close().closeAllConnections();
   });
 
@@ -42,7 +42,7 @@ describe("the place of a node that has lost its data", () => {
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
     const stop = new AbortController();
     const say = (_: string, message: string): void => stop.abort(message);
-    const surroundings = { calls: plainCalls, peers: [], say, silenceMs: 0, signal: stop.signal };
+    const surroundings = { calls: plainCalls, peers: [], logMessage: say, silenceMs: 0, signal: stop.signal };
     const place = new LostPlace({ nodeId: "n3", clusterId: "c", incarnation: "old" }, [url], surroundings);
     await failureOf(place.awaitConsent(null, 0));
     expect(stop.signal.reason).to.include(`${url} rejects this node`).and.include(problem.detail);
@@ -67,17 +67,17 @@ describe("a member that has lost its data", () => {
     [
       "waits for a leader",
       [member("n1", { ...silent, matchIndex: null }), member("n2", { ...silent, matchIndex: null }), lost],
-      "no leader answers",
+      "no leader responds",
     ],
     [
-      "waits while somebody answers in its name",
+      "waits while another node responds under its id",
       [member("n1"), member("n2"), member("n3")],
-      "the leader still hears a process that calls itself n3",
+      "the leader still reaches a process with the id n3",
     ],
     [
       "waits while another is refilled",
       [member("n1"), member("n2"), lost, member("n4", { role: "learner", joining: true })],
-      "n4 is catching up, and one member at a time is refilled",
+      "n4 is catching up, and one member at a time is resynced",
     ],
     [
       "goes on past a joining member that was never reached",
@@ -95,7 +95,7 @@ describe("a member that has lost its data", () => {
       "the others alone are no quorum",
     ],
     [
-      "goes on past one that is silent, when enough others answer",
+      "proceeds despite a silent member when enough others respond",
       [member("n1"), member("n2"), lost, member("n4", silent), member("n5")],
       null,
     ],

@@ -53,14 +53,14 @@ describe("the HTTP port of a node that waits for its resync", () => {
     expect(await failureOf(ask("/livez"))).to.include({ code: "ECONNREFUSED" });
   });
 
-  it("confirms to a member, but to no client, that a cached value is forgotten", async () => {
+  it("confirms a cache invalidation to a member, but not to a client", async () => {
     await whileWaiting({}, { mode: "off" }, async () => {
       expect(await ask("/_geecache/g/k", { method: "DELETE", headers: { "balsa-cache-peer": "n2" } })).to.equal("204 ");
       expect(await ask("/_geecache/g/k", { method: "DELETE" })).to.match(/^503 /);
     });
   });
 
-  it("keeps to required TLS, and shows no details where tokens are required", async () => {
+  it("still requires TLS, and shows no details where tokens are required", async () => {
     const authority = makeAuthority();
     const { cert, key } = makeNodeCertificate(authority, "n1");
     const secure = { ca: authority.cert, checkServerIdentity: () => undefined };
@@ -75,7 +75,7 @@ describe("the HTTP port of a node that waits for its resync", () => {
     });
   });
 
-  it("lets the repair go on when the port is in use", async () => {
+  it("lets the repair continue when the port is in use", async () => {
     const other = createServer().listen(port, "127.0.0.1");
     await once(other, "listening");
     const lines: string[] = [];

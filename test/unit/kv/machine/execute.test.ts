@@ -22,14 +22,14 @@ function results(rows: Rows, ...operations: Operation[]): unknown[] {
   return rows.apply(operations.map((each) => command(each))).results.map(({ result }) => plain(result));
 }
 
-/** All but what counts entries and batches. */
+/** Everything except the counts of entries and batches. */
 function contentsOf(rows: Rows): unknown {
   const { appliedIndex, batch, ...rest } = rows.meta;
   expect(appliedIndex).to.be.at.least(batch);
   return rest;
 }
 
-describe("a command beyond its bounds changes nothing", () => {
+describe("a command that exceeds its limits changes nothing", () => {
   const cases: readonly (readonly [string, Partial<typeof machineLimits>, Operation, unknown])[] = [
     [
       "deleting a range of too many keys",
@@ -92,7 +92,7 @@ function leasedPut(key: string, leaseId: number, value = "1"): Operation {
 }
 
 describe("a lease", () => {
-  it("takes as many keys as one command may delete, and those that it has may be put again", () => {
+  it("accepts as many keys as one command may delete, and its existing keys may be put again", () => {
     const rows = new Rows({ ...machineLimits, leaseKeysMax: 2 });
     const outcome = results(
       rows,
@@ -129,7 +129,7 @@ describe("a lease", () => {
     for (const refused of [large, grown]) expect(refused).to.deep.equal({ kind: "leaseFull", leaseId: 128 });
   });
 
-  it("granted with a put stays when its transaction gives it another key", () => {
+  it("that was granted with a put stays when its transaction attaches another key", () => {
     const rows = new Rows();
     const withTtl: Operation = { ...leasedPut("a", 0), ttlMs: 1000 } as Operation;
     results(rows, withTtl, txn({ kind: "delete", key: bytes("a") }, putting("b", 128)));
@@ -138,7 +138,7 @@ describe("a lease", () => {
     expect(rows.meta.leases).to.equal(0);
   });
 
-  it("that has lost a key of its own, or holds another's, is not ended", () => {
+  it("is not ended if one of its keys is missing or belongs to another lease", () => {
     for (const isForeign of [true, false]) {
       const rows = new Rows();
       rows.apply([command({ kind: "leaseGrant", ttlMs: 1000 }), command(leasedPut("a", 128)), put("b", "1")]);
@@ -171,14 +171,14 @@ describe("leases that are due together", () => {
     return outcome?.result;
   }
 
-  it("end in one revision, each once", () => {
+  it("expire in one revision, each once", () => {
     const rows = withLeases();
     const due = [...ids, 128, 512].map((leaseId) => ({ leaseId, renewal: 0 }));
     expect(expire(rows, due)).to.deep.equal({ kind: "leaseEnded", deleted: 6 });
     expect(rows.meta).to.include({ leases: 0, revision: 7 });
   });
 
-  it("stay when they were renewed, or their time is not up", () => {
+  it("stay if they were renewed or are not yet due", () => {
     const rows = withLeases();
     const due = ids.map((leaseId) => ({ leaseId, renewal: 0 }));
     expect(expire(rows, due, 999)).to.deep.equal({ kind: "leaseEnded", deleted: 0 });
@@ -187,7 +187,7 @@ describe("leases that are due together", () => {
     expect(rows.meta.leases).to.equal(1);
   });
 
-  it("end as far as one command may go, and one at least", () => {
+  it("expire up to the limit of one command, and at least one does", () => {
     for (const [limits, deleted] of [
       [{ expiredKeysMax: 5 }, 3],
       [{ expiredKeysMax: 0 }, 1],

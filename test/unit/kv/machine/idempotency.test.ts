@@ -29,7 +29,7 @@ function sessions(rows: Rows): number {
 }
 
 describe("a command with an idempotency key", () => {
-  it("is executed once, and answered as the first time, whatever has happened since", () => {
+  it("is executed once, and a retry gets the first result, whatever has happened since", () => {
     const rows = new Rows();
     expect(outcomes(rows, keyed("k", putting("a")), put("a", "2"), keyed("k", putting("a")))).to.deep.equal([
       [1, { kind: "put", modRevision: 1 }],
@@ -39,14 +39,14 @@ describe("a command with an idempotency key", () => {
     expect(rows.meta.revision).to.equal(2);
   });
 
-  it("is refused when the key belongs to another request, and then nothing of it is remembered", () => {
+  it("is rejected if the key belongs to another request, and leaves no record", () => {
     const rows = new Rows();
     const results = outcomes(rows, keyed("k", putting("a")), keyed("k", putting("b"), { hash: 2 }));
     expect(results[1]).to.deep.equal([1, { kind: "idempotencyMismatch" }]);
     expect(sessions(rows)).to.equal(1);
   });
 
-  it("is answered with a condition that failed, also when it would hold by now", () => {
+  it("gets the failed condition again on a retry, even if the condition holds by now", () => {
     const rows = new Rows();
     const ifAbsent: Operation = { ...putting("a", "x"), condition: { kind: "absent" } } as Operation;
     const gone: Operation = { kind: "delete", key: bytes("a"), condition: { kind: "none" } };
@@ -55,7 +55,7 @@ describe("a command with an idempotency key", () => {
     expect(results[1]).to.deep.equal(results[3]);
   });
 
-  it("is remembered for ten minutes of cluster time at least, and then goes with the next ones", () => {
+  it("is remembered for at least ten minutes of cluster time, and then removed by later ones", () => {
     const rows = new Rows();
     rows.apply([keyed("old", putting("a"))]);
     rows.apply([keyed("new", putting("a"), { time: tenMinutes - 1 })]);
@@ -69,7 +69,7 @@ describe("a command with an idempotency key", () => {
     ]);
   });
 
-  it("is refused when there is no room, and no other is forgotten early for it", () => {
+  it("is rejected when the table is full, and evicts no other record early", () => {
     const rows = new Rows({ ...machineLimits, sessionBytesMax: 300 });
     let accepted = 0;
     for (let number = 0; number < 10; number++) {
@@ -99,7 +99,7 @@ describe("a command with an idempotency key", () => {
     expect(sessions(rows)).to.be.within(6, 8);
   });
 
-  it("is remembered without the results of its transaction when these are large", () => {
+  it("is remembered without its transaction's results if these are large", () => {
     const rows = new Rows();
     const transaction = { compares: [], success: [{ kind: "get", key: bytes("large") }], failure: [] } as const;
     const read = keyed("k", { kind: "txn", transaction });
@@ -108,7 +108,7 @@ describe("a command with an idempotency key", () => {
     expect(second).to.deep.equal([1, { kind: "txn", succeeded: true, results: null }]);
   });
 
-  it("is not answered from a damaged row", () => {
+  it("never gets its result from a damaged row", () => {
     const rows = new Rows();
     rows.apply([keyed("k", putting("a"))]);
     for (const { key, value } of rows.rows.values())

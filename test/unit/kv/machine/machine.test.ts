@@ -61,7 +61,7 @@ describe("the state machine", () => {
     ]);
   });
 
-  it("takes no revision for the deletion of a key that is not there", () => {
+  it("uses no revision to delete a missing key", () => {
     const rows = new Rows();
     expect(resultsOf(rows, del("a"), put("a", "1"), del("a"), del("a"))).to.deep.equal([
       { kind: "deleted", deleted: 0 },
@@ -109,7 +109,7 @@ describe("the state machine", () => {
     ]);
   });
 
-  it("shows each command of a batch those before it", () => {
+  it("lets each command of a batch see the earlier ones", () => {
     const rows = new Rows();
     const results = resultsOf(
       rows,
@@ -121,7 +121,7 @@ describe("the state machine", () => {
     expect(results.map(({ kind }) => kind)).to.deep.equal(["put", "conditionFailed", "put", "deleted"]);
   });
 
-  it("gives results for the commands of its own process only, in order", () => {
+  it("returns results only for the commands of its own process, in order", () => {
     const rows = new Rows();
     const own = put("a", "1");
     const foreign = command({ kind: "delete", key: bytes("a"), condition: { kind: "none" } });
@@ -154,7 +154,7 @@ describe("the state machine", () => {
     expect(() => configurationOf(bytes("xx"), crc32)).to.throw(RecordFormatError);
   });
 
-  it("writes where it stands and its number with every batch, and deletes the number that is old enough", () => {
+  it("writes its position and batch number with every batch, and deletes old batch numbers", () => {
     const rows = new Rows();
     const before = { ...emptyMeta, batch: batchRowsKept + 4 };
     const readAhead = new ReadAhead();
@@ -166,7 +166,7 @@ describe("the state machine", () => {
     expect(deleted).to.deep.equal([[...batchKey(5)]]);
   });
 
-  it("does not go on from a damaged record", () => {
+  it("fails on a damaged record", () => {
     const rows = new Rows();
     rows.apply([put("a", "1")]);
     const row = rows.get(currentKey(bytes("a")));
@@ -176,14 +176,14 @@ describe("the state machine", () => {
   });
 });
 
-describe("the history's bounds", () => {
+describe("the history limits", () => {
   const limits = { bytesMax: Number.MAX_SAFE_INTEGER, ageMax: 1000, revisionsMin: 2 };
 
   function plan(rows: Rows, over: Partial<typeof limits>): number | null {
     return planCompaction(rows.meta, rows.historyRows(), { ...limits, ...over }, crc32);
   }
 
-  it("ask for a compaction up to the oldest chunk that fits", () => {
+  it("request a compaction up to the oldest chunk that fits", () => {
     const rows = new Rows();
     for (const entry of [put("a", "1"), put("b", "1"), del("a"), del("b"), put("b", "2")]) rows.apply([entry]);
     const sizes = rows.historyRows().map(({ value }) => value.byteLength);
@@ -192,7 +192,7 @@ describe("the history's bounds", () => {
     expect(plan(rows, { bytesMax: 0 })).to.equal(5);
   });
 
-  it("ask for what is older than its age, except the newest revisions", () => {
+  it("request a compaction of history above the maximum age, except the newest revisions", () => {
     const rows = new Rows();
     for (const time of [0, 500, 2000, 2100, 2200]) rows.apply([put("a", "1", { kind: "none" }, time)]);
     expect(plan(rows, {})).to.equal(2);
@@ -202,7 +202,7 @@ describe("the history's bounds", () => {
 });
 
 describe("compaction", () => {
-  it("drops the chunks below it, and what is left of keys deleted in them", () => {
+  it("drops the chunks below it, and the tombstones of keys deleted in them", () => {
     const rows = new Rows();
     for (const entry of [put("a", "1"), put("b", "1"), del("a"), del("b"), put("b", "2")]) rows.apply([entry]);
     const kept = rows
@@ -223,7 +223,7 @@ describe("compaction", () => {
     expect(planTrim(rows.meta, rows.historyRows(), crc32).trim).to.equal(null);
   });
 
-  it("keeps a deleted key that came back, also when it does so in the batch that trims", () => {
+  it("keeps a deleted key that was put again, even in the batch that trims", () => {
     const rows = new Rows();
     for (const entry of [put("a", "1"), del("a"), compact(2)]) rows.apply([entry]);
     const { trim } = planTrim(rows.meta, rows.historyRows(), crc32);
@@ -231,7 +231,7 @@ describe("compaction", () => {
     expect(record(rows, "a")).to.include({ createRevision: 3, value: "2" });
   });
 
-  it("takes no revision, and refuses what is compacted, 0, or not reached", () => {
+  it("uses no revision, and rejects a revision that is compacted, 0, or in the future", () => {
     const rows = new Rows();
     const results = resultsOf(
       rows,
@@ -256,14 +256,14 @@ describe("compaction", () => {
 
 const unconditional = { kind: "none" } as const;
 
-describe("marks of the state", () => {
-  it("are set after the first entry of each period of cluster time that has one", () => {
+describe("state hash checkpoints", () => {
+  it("are taken after the first entry in each period of cluster time", () => {
     const stamps = [0, 5, markPeriodMs - 1, markPeriodMs, markPeriodMs, 3.5 * markPeriodMs, 3.9 * markPeriodMs];
     const marked = stamps.map((time, at) => isMarked(stamps[at - 1] ?? 0, time));
     expect(marked).to.deep.equal([false, false, false, true, false, true, false]);
   });
 
-  it("say how the state stood after their entry, whatever follows it in the batch", () => {
+  it("describe the state right after their entry, whatever follows it in the batch", () => {
     const log = [put("a", "1"), put("b", "2", unconditional, markPeriodMs), put("a", "3", unconditional, markPeriodMs)];
     const upTo = new Rows();
     upTo.apply(log.slice(0, 2));
@@ -271,10 +271,10 @@ describe("marks of the state", () => {
     expect(marks).to.deep.equal([{ index: 2, revision: 2, stateHash: upTo.meta.stateHash }]);
   });
 
-  it("are the same however the log is cut into batches", () => {
+  it("are the same however the log is split into batches", () => {
     fc.assert(
       fc.property(entries, cuts, fc.integer({ min: 1, max: markPeriodMs }), (log, sizes, stepMs) => {
-        // Time goes on by a step an entry, so that periods end at all places.
+        // Time advances by one step per entry, so that periods end at every position.
         const stamped = log.map((entry, at) => ({ ...entry, time: at * stepMs }));
         const marksOf = (cut: readonly number[]): StateMark[] => {
           const [rows, marks]: [Rows, StateMark[]] = [new Rows(), []];
@@ -294,7 +294,7 @@ describe("marks of the state", () => {
     );
   });
 
-  it("go on after a restart where they were: the state keeps the stamp of its last entry", () => {
+  it("continue after a restart, because the state stores the time of its last entry", () => {
     const rows = new Rows();
     expect(rows.apply([put("a", "1", unconditional, markPeriodMs)]).marks).to.have.length(1);
     expect(rows.meta.time).to.equal(markPeriodMs);

@@ -4,7 +4,7 @@ import { describe, it } from "mocha";
 import { isBytes } from "../../../../src/kv/rows/bytes.ts";
 
 describe("a byte string", () => {
-  it("is a Uint8Array of whatever realm, and a Buffer", () => {
+  it("is a Uint8Array from any realm, or a Buffer", () => {
     for (const value of [new Uint8Array(1), Buffer.from("a"), runInNewContext("new Uint8Array(1)")]) {
       expect(isBytes(value)).to.equal(true);
     }

@@ -4,10 +4,10 @@ import { PackedRows } from "../../../../src/kv/rows/packed-rows.ts";
 import { bytes } from "../support.ts";
 
 describe("packed rows", () => {
-  it("are given as they were added, each time they are gone through, whatever became of the bytes", () => {
+  it("are returned as they were added on every iteration, even if the source bytes change", () => {
     const rows = new PackedRows();
     const added: { key: Uint8Array; value: Uint8Array }[] = Array.from({ length: 3000 }, (_, at) => {
-      // Some are larger than the buffers that hold many.
+      // Some rows are larger than the shared buffers.
       const value = new Uint8Array(at % 1000 === 7 ? 100_000 : at % 70).fill(at);
       return { key: bytes(`key ${at}`), value };
     });

@@ -35,14 +35,14 @@ function withEachByteFlipped(row: Uint8Array, use: (flipped: Uint8Array) => void
 }
 
 describe("records", () => {
-  it("come back as they went", () => {
+  it("survive a round trip", () => {
     const { row, hash } = encodeValue(key, record, crc32);
     expect(decodeRecord(key, row, crc32)).to.deep.equal({ kind: "value", hash, row, ...record });
     const deleted = encodeDeleted(key, 9, crc32);
     expect(decodeRecord(key, deleted.row, crc32)).to.deep.equal({ kind: "deleted", modRevision: 9 });
   });
 
-  it("do not verify with any byte flipped, cut off, or under another key", () => {
+  it("do not verify with any byte flipped, when truncated, or under another key", () => {
     const { row } = encodeValue(key, record, crc32);
     withEachByteFlipped(row, (flipped) => expect(() => decodeRecord(key, flipped, crc32)).to.throw(RecordFormatError));
     for (let length = 0; length < row.byteLength; length++)
@@ -51,7 +51,7 @@ describe("records", () => {
   });
 });
 
-describe("chunks of history", () => {
+describe("history chunks", () => {
   const after = encodeValue(key, { ...record, modRevision: 7 }, crc32).row;
   const other = encodeDeleted(bytes("other"), 7, crc32).row;
   const last = encodeDeleted(key, 9, crc32).row;
@@ -66,7 +66,7 @@ describe("chunks of history", () => {
     crc32,
   );
 
-  it("come back with the position of each change", () => {
+  it("decode with the position of each change", () => {
     const { time, changes } = decodeChunk(chunk.key, chunk.value, crc32);
     expect(time).to.equal(1234);
     expect(changes.map(({ revision, ordinal }) => [revision, ordinal])).to.deep.equal([
@@ -78,7 +78,7 @@ describe("chunks of history", () => {
     expect(changes.map((change) => change.after.kind)).to.deep.equal(["value", "deleted", "deleted"]);
   });
 
-  it("are summed up for those who drop them", () => {
+  it("have a summary for trimming", () => {
     const { time, lastRevision, deletions } = summarizeChunk(chunk.key, chunk.value, crc32);
     expect({ time, lastRevision }).to.deep.equal({ time: 1234, lastRevision: 9 });
     expect(deletions).to.deep.equal([
@@ -90,7 +90,7 @@ describe("chunks of history", () => {
     expect(() => summarizeChunk(chunk.key, damaged, crc32)).to.throw(RecordFormatError);
   });
 
-  it("do not verify with any byte flipped, cut off, or in another place", () => {
+  it("do not verify with any byte flipped, when truncated, or at another position", () => {
     withEachByteFlipped(chunk.value, (flipped) =>
       expect(() => decodeChunk(chunk.key, flipped, crc32)).to.throw(RecordFormatError),
     );
@@ -101,23 +101,23 @@ describe("chunks of history", () => {
   });
 });
 
-describe("where the state stands", () => {
+describe("the state's meta row", () => {
   const meta = { ...emptyMeta, appliedIndex: large, time: 5, stateHash: 2 ** 48 - 1, historyFrom: 2 };
 
-  it("comes back as it went, and not with any byte flipped", () => {
+  it("survives a round trip, and does not verify with any byte flipped", () => {
     const row = encodeMeta(meta, crc32);
     expect(decodeMeta(row, crc32)).to.deep.equal(meta);
     withEachByteFlipped(row, (flipped) => expect(() => decodeMeta(flipped, crc32)).to.throw(RecordFormatError));
     expect(() => decodeMeta(row.subarray(0, 3), crc32)).to.throw(RecordFormatError);
   });
 
-  it("is repeated by the numbered row, which belongs to its number", () => {
+  it("is repeated in the numbered row, which is bound to its number", () => {
     const row = encodeBatchRow(3, 17, crc32);
     expect(decodeBatchRow(3, row, crc32)).to.equal(17);
     expect(() => decodeBatchRow(4, row, crc32)).to.throw(RecordFormatError);
   });
 
-  it("has a hash in which order does not show", () => {
+  it("has a hash that does not depend on order", () => {
     const one = 0xffffffff;
     const sum = exchangeHash(exchangeHash(2 ** 48 - 5, 0, one), 0, 12);
     expect(exchangeHash(exchangeHash(2 ** 48 - 5, 0, 12), 0, one)).to.equal(sum);
@@ -125,8 +125,8 @@ describe("where the state stands", () => {
   });
 });
 
-describe("keys of rows", () => {
-  it("order as their numbers do", () => {
+describe("row keys", () => {
+  it("sort in the order of their numbers", () => {
     const numbers = [0, 1, 255, 256, 2 ** 32 - 1, 2 ** 32, 2 ** 40 + 3, large];
     for (const [at, number] of numbers.entries()) {
       expect(numberOfKey(batchKey(number))).to.equal(number);
@@ -137,7 +137,7 @@ describe("keys of rows", () => {
     expect(positionOfHistory(historyKey(position))).to.deep.equal(position);
   });
 
-  it("have names that differ where they do", () => {
+  it("have different names if they differ", () => {
     const long = new Uint8Array(5000).fill(200);
     const longer = new Uint8Array(5001).fill(200);
     expect(keyName(long)).to.have.length(5000);

@@ -15,8 +15,8 @@ function change(index: number): Entry {
   return { kind: "configuration", term: 1, index, time: 0, change: { steps: [step], transition: "auto" } };
 }
 
-describe("who may campaign", () => {
-  it("is nobody with a committed change of members that is not applied, wherever that has got to", () => {
+describe("a node", () => {
+  it("may not campaign while a committed membership change is unapplied, at any stage", () => {
     for (const [entries, may] of [
       [[command(1), change(2)], false],
       [[change(1), command(2)], false],
@@ -38,7 +38,7 @@ describe("who may campaign", () => {
     }
   });
 
-  it("is nobody whose id stands for another data directory, as in the founder's entry after that one was replaced", () => {
+  it("may not campaign if its id is listed with another incarnation, as in the bootstrap entry after a replacement", () => {
     for (const [incarnation, may] of [
       ["another", false],
       ["a", true],
@@ -49,7 +49,7 @@ describe("who may campaign", () => {
     }
   });
 
-  it("is somebody whose committed entries are on disk only, if no change of members is among them", () => {
+  it("may campaign with committed entries that are only on disk, if no membership change is among them", () => {
     for (const [entries, may] of [
       [[command(1), change(2)], false],
       [[command(1), command(2)], true],
@@ -76,7 +76,7 @@ describe("who may campaign", () => {
 });
 
 describe("votes", () => {
-  it("that are granted for another term than was asked for do not count", () => {
+  it("that are granted for another term than the requested one do not count", () => {
     const b = new CoreCluster(["a", "b", "c"]).node("b");
     b.step({ kind: "campaign" });
     const grant = { kind: "preVoteResponse", from: "a", to: "b", voteGranted: true, committed: noneCommitted } as const;
@@ -90,7 +90,7 @@ describe("votes", () => {
     }
   });
 
-  it("are not taken back", () => {
+  it("are never withdrawn", () => {
     const b = new CoreCluster(["a", "b", "c"], { preVote: false }).node("b");
     b.step({ kind: "campaign" });
     b.collect();
@@ -103,7 +103,7 @@ describe("votes", () => {
     expect(b.state.role).to.equal("leader");
   });
 
-  it("of one's own count once, and only when they are durable", () => {
+  it("for the candidate itself count once, and only when they are durable", () => {
     const b = new CoreCluster(["a", "b", "c"], { preVote: false }).node("b");
     b.step({ kind: "campaign" });
     b.collect();
@@ -113,8 +113,8 @@ describe("votes", () => {
   });
 });
 
-describe("the leader's word to campaign at once", () => {
-  it("is taken by a follower that may, and by nobody else", () => {
+describe("the leader's TimeoutNow request", () => {
+  it("is accepted only by a follower that may campaign", () => {
     const told = { kind: "timeoutNowRequest", from: "a", term: 1 } as const;
     const cluster = new CoreCluster(["a", "b", "c", "d"], {}, configurationOf(["a", "b", "c"], ["d"]));
     cluster.elect("a");
@@ -127,10 +127,10 @@ describe("the leader's word to campaign at once", () => {
   });
 });
 
-describe("who may be needed though it is no voter", () => {
+describe("a non-voter that the cluster may still need as a candidate", () => {
   const others = ["a", "b"];
 
-  it("is who was removed and holds more than is known to be committed", () => {
+  it("is a removed node whose log extends beyond its commit index", () => {
     const { state } = new CoreCluster(["c"], {}, configurationOf(others)).node("c");
     state.log.lastIndex = 5;
     for (const [commitIndex, needed] of [
@@ -142,7 +142,7 @@ describe("who may be needed though it is no voter", () => {
     }
   });
 
-  it("is a learner only when a farewell is among what it holds above that", () => {
+  it("is a learner only if a leave no-op is among its uncommitted entries", () => {
     const { state } = new CoreCluster(["c"], {}, configurationOf(others, ["c"])).node("c");
     state.log.lastIndex = 5;
     state.log.commitIndex = 3;
@@ -156,7 +156,7 @@ describe("who may be needed though it is no voter", () => {
     }
   });
 
-  it("is no voter, and nobody where there are no voters", () => {
+  it("is not a current voter, nor a node whose configuration has no voters", () => {
     for (const configuration of [configurationOf(["c"]), configurationOf([])]) {
       const { state } = new CoreCluster(["c"], {}, configuration).node("c");
       state.log.lastIndex = 5;
@@ -165,7 +165,7 @@ describe("who may be needed though it is no voter", () => {
     }
   });
 
-  it("is a leader that was made a learner, until its farewell is committed", () => {
+  it("is a leader that was demoted to learner, until its leave no-op is committed", () => {
     const cluster = new CoreCluster(["a", "b", "c"]);
     const a = cluster.elect("a");
     cluster.loses = (message) =>
@@ -187,7 +187,7 @@ describe("who may be needed though it is no voter", () => {
   });
 });
 
-describe("what a leader heard of a member", () => {
+describe("a leader's contact with a member", () => {
   it("counts for an election timeout when its quorum is checked each tick", () => {
     const cluster = new CoreCluster(["a", "b", "c"]);
     const a = cluster.elect("a");

@@ -17,7 +17,7 @@ function noop(term: number, index: number): Entry {
   return { kind: "noop", term, index, time: 0 };
 }
 
-/** One of three voters, which comes back with that log and nothing applied. */
+/** One of three voters, restarted with this log and nothing applied. */
 function restarted(entries: readonly Entry[], appendBytesMax = 1 << 16): CoreNode {
   const b = new CoreCluster(["a", "b", "c"], { appendBytesMax }).node("b");
   b.crash();
@@ -41,25 +41,25 @@ function commitAfterScan(b: CoreNode): number {
   return b.state.log.commitIndex;
 }
 
-describe("the scan of a log that was found at the start", () => {
-  it("takes all changes but the last for committed", () => {
+describe("the startup scan of the log", () => {
+  it("treats all changes but the last as committed", () => {
     expect(commitAfterScan(restarted([noop(1, 1), command(1, 2)]))).to.equal(0);
     expect(commitAfterScan(restarted([noop(1, 1), change(1, 2), command(1, 3)]))).to.equal(0);
     expect(commitAfterScan(restarted([noop(1, 1), change(1, 2), command(1, 3), change(1, 4)]))).to.equal(2);
     expect(commitAfterScan(restarted([noop(1, 1), change(1, 2), change(1, 3), change(1, 4)]))).to.equal(3);
   });
 
-  it("and the last too when a leader has taken its leave behind it", () => {
+  it("treats the last change as committed too if a leave no-op follows it", () => {
     const b = restarted([noop(1, 1), change(1, 2), noop(1, 3), command(1, 4)]);
     expect(commitAfterScan(b)).to.equal(2);
     expect(b.state.farewellIndex).to.equal(3);
-    // The first entry of a term is no farewell.
+    // The first entry of a term is not a leave no-op.
     const c = restarted([noop(1, 1), change(1, 2), noop(2, 3)]);
     expect(commitAfterScan(c)).to.equal(0);
     expect(c.state.farewellIndex).to.equal(0);
   });
 
-  it("reads the whole log, a bounded piece at a time", () => {
+  it("reads the whole log in bounded chunks", () => {
     const entries = Array.from({ length: 30 }, (_, at) => (at % 10 === 5 ? change(1, at + 1) : command(1, at + 1)));
     const b = restarted(entries, 1);
     const asked: number[] = [];
@@ -73,7 +73,7 @@ describe("the scan of a log that was found at the start", () => {
     expect(commitAfterScan(b)).to.equal(16);
   });
 
-  it("looks at the last entry, too, when that is a piece by itself", () => {
+  it("checks the last entry even if it is a chunk of its own", () => {
     const b = restarted([noop(1, 1), change(1, 2), change(1, 3)], 1);
     b.reads = [{ from: 1, to: 3, bytesMax: 1 }];
     b.read();
@@ -82,7 +82,7 @@ describe("the scan of a log that was found at the start", () => {
     expect(commitAfterScan(b)).to.equal(2);
   });
 
-  it("asks once, and again when the log had no answer", () => {
+  it("requests a chunk once, and again if the log returned nothing", () => {
     const b = restarted([noop(1, 1), change(1, 2), change(1, 3)]);
     b.collect();
     expect(b.reads).to.have.length(1);
@@ -93,7 +93,7 @@ describe("the scan of a log that was found at the start", () => {
     expect(commitAfterScan(b)).to.equal(2);
   });
 
-  it("begins above what is applied", () => {
+  it("starts above the applied index", () => {
     const b = new CoreCluster(["a", "b", "c"]).node("b");
     b.crash();
     b.disk.entries = [change(1, 1), change(1, 2), change(1, 3)];
@@ -105,7 +105,7 @@ describe("the scan of a log that was found at the start", () => {
     expect(commitAfterScan(b)).to.equal(2);
   });
 
-  it("keeps its node from campaigning until it is over", () => {
+  it("keeps its node from campaigning until it has finished", () => {
     const b = restarted([noop(1, 1), command(1, 2)]);
     for (let tick = 0; tick < 40; tick += 1) b.step({ kind: "tick" });
     b.step({ kind: "campaign" });
@@ -115,14 +115,14 @@ describe("the scan of a log that was found at the start", () => {
     expect(b.state.role).to.equal("preCandidate");
   });
 
-  it("forgets the changes that a leader overwrites meanwhile, and does not look at what the leader sent", () => {
+  it("forgets the changes that a leader overwrites meanwhile, and does not scan the leader's entries", () => {
     const b = restarted([noop(1, 1), change(1, 2), command(1, 3), change(1, 4), command(1, 5)]);
     b.read();
     overwrite(b, 3, [change(2, 4), command(2, 5)]);
     b.collect();
     expect(b.state.bootScan).to.equal(null);
     expect(b.reads).to.deep.equal([]);
-    // Of what was there at the start one change is left, which nothing proves.
+    // One change from the original log remains, and nothing proves it committed.
     expect(b.state.log.commitIndex).to.equal(0);
   });
 
@@ -135,7 +135,7 @@ describe("the scan of a log that was found at the start", () => {
     expect(b.state.log.commitIndex).to.equal(0);
   });
 
-  it("still looks at all that is left when a leader overwrites what it has not come to", () => {
+  it("still scans all remaining entries if a leader overwrites entries that it has not reached", () => {
     const b = restarted([noop(1, 1), change(1, 2), command(1, 3), change(1, 4), command(1, 5)], 1);
     b.reads = [{ from: 1, to: 3, bytesMax: 1 }];
     b.read();
@@ -148,7 +148,7 @@ describe("the scan of a log that was found at the start", () => {
     expect(commitAfterScan(b)).to.equal(2);
   });
 
-  it("forgets a farewell that is overwritten, and not what it has proved", () => {
+  it("forgets a leave no-op that is overwritten, but not what it has proved", () => {
     const b = restarted([noop(1, 1), change(1, 2), change(1, 3), noop(1, 4)]);
     b.read();
     expect(b.state.farewellIndex).to.equal(4);
@@ -158,7 +158,7 @@ describe("the scan of a log that was found at the start", () => {
     expect(b.state.log.commitIndex).to.equal(3);
   });
 
-  it("does not take an answer from before the overwriting", () => {
+  it("ignores a response from before the overwrite", () => {
     const b = restarted([noop(1, 1), change(1, 2), change(1, 3)]);
     overwrite(b, 1, [command(2, 2)]);
     b.collect();

@@ -11,8 +11,8 @@ import { createRandom, drawBelow } from "../../../../src/raft/random.ts";
 
 const stepBytes = 256 * 1024;
 
-describe("the weight of a log", () => {
-  it("says from where on entries take no more than a bound, within a step, however the log has changed", () => {
+describe("the size estimate of a log", () => {
+  it("finds the index from which the entries fit a limit, to within one step, however the log has changed", () => {
     for (let seed = 1; seed <= 30; seed += 1) {
       const random = createRandom(seed);
       const weight = createWeight(0, 0, 0);
@@ -44,7 +44,7 @@ describe("the weight of a log", () => {
     }
   });
 
-  it("takes the entries that were found at the start to be of one size", () => {
+  it("assumes that the entries found at startup have equal sizes", () => {
     expect(indexWithin(createWeight(100, 200, 1_000), 200, 500)).to.equal(150);
     expect(indexWithin(createWeight(100, 200, 1_000), 180, 0)).to.equal(180);
   });

@@ -36,7 +36,7 @@ function logOf(entries: number): RaftLog {
 const indexesOf = (entries: readonly Entry[]): number[] => entries.map(({ index }) => index);
 
 describe("log", () => {
-  it("slices by bytes, one entry at least", () => {
+  it("slices by bytes, with at least one entry", () => {
     const log = logOf(5);
     const size = entryBytes(entry(1));
     expect(indexesOf(sliceLog(log, 2, 6, 1e6))).to.deep.equal([2, 3, 4, 5]);
@@ -45,7 +45,7 @@ describe("log", () => {
     expect(indexesOf(sliceLog(log, 2, 4, 1e6))).to.deep.equal([2, 3]);
   });
 
-  it("an overwritten tail takes back what was written and persisted, and never what is committed", () => {
+  it("an overwritten tail lowers the written and persisted indexes, and never drops committed entries", () => {
     const log = logOf(5);
     Object.assign(log, { writtenIndex: 5, persistedIndex: 4, commitIndex: 2 });
     truncateLog(log, 4);
@@ -64,7 +64,7 @@ describe("log", () => {
     expect(log.tailBytes).to.equal(40 * size);
     log.persistedIndex = 100;
     trimTail(log, 10 * size);
-    // What is not handed on yet stays up to twice the bound.
+    // Entries that have not been passed on yet stay, up to twice the limit.
     expect(log.tailBytes).to.equal(20 * size);
     Object.assign(log, { commitIndex: 100, emittedIndex: 100 });
     trimTail(log, 10 * size);
@@ -72,7 +72,7 @@ describe("log", () => {
     expect(indexesOf(sliceLog(log, log.tailFirst, 101, 1e6))).to.have.length(10);
   });
 
-  it("gives dropped entries back in blocks, and finds the others all the same", () => {
+  it("frees dropped entries in blocks, and still finds the others", () => {
     const log = logOf(5000);
     Object.assign(log, { writtenIndex: 5000, persistedIndex: 5000, commitIndex: 5000, emittedIndex: 5000 });
     trimTail(log, 1000);
@@ -83,7 +83,7 @@ describe("log", () => {
     expect(sliceLog(log, 4999, 5000, 1)[0]).to.include({ term: 2, index: 4999 });
   });
 
-  it("gives large entries back as soon as they are dropped", () => {
+  it("frees large entries as soon as they are dropped", () => {
     const log = logOf(0);
     for (let index = 1; index <= 100; index += 1) {
       appendToLog(log, entry(index, 1, 1_000_000));
@@ -94,7 +94,7 @@ describe("log", () => {
     expect(log.tailBytes + log.droppedBytes).to.equal(bytesOf(log.tail));
   });
 
-  it("an overwritten tail that is longer than what is in memory begins anew", () => {
+  it("an overwrite that starts below the entries in memory starts a new tail", () => {
     const log = logOf(100);
     Object.assign(log, { writtenIndex: 100, persistedIndex: 100 });
     trimTail(log, 100);

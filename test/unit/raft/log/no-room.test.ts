@@ -3,7 +3,7 @@ import { beforeEach, describe, it } from "mocha";
 import type { Room } from "../../../../src/raft/types.ts";
 import { CoreCluster } from "../../../support/core-cluster.ts";
 
-describe("a follower without room", () => {
+describe("a follower with a full disk", () => {
   let cluster: CoreCluster;
   const lastIndex = (id: string): number => cluster.node(id).state.log.lastIndex;
   const setRoom = (id: string, room: Room): void => cluster.node(id).step({ kind: "room", room });
@@ -20,7 +20,7 @@ describe("a follower without room", () => {
     write(3);
   });
 
-  it("takes no more commands, while the others go on", () => {
+  it("accepts no more commands, while the others continue", () => {
     const before = lastIndex("c");
     setRoom("c", "none");
     write(20);
@@ -42,7 +42,7 @@ describe("a follower without room", () => {
     expect(sent).to.equal(0);
   });
 
-  it("catches up by itself once it has room", () => {
+  it("catches up by itself once it has free space", () => {
     setRoom("c", "none");
     write(20);
     setRoom("c", "scarce");
@@ -51,7 +51,7 @@ describe("a follower without room", () => {
     expect(cluster.node("c").disk.applied).to.deep.equal(cluster.node("a").disk.applied);
   });
 
-  it("votes, and takes the first entry of a new leader", () => {
+  it("votes, and accepts the first entry of a new leader", () => {
     for (const id of ["b", "c"]) setRoom(id, "none");
     cluster.node("a").crash();
     cluster.tick(60);
@@ -62,7 +62,7 @@ describe("a follower without room", () => {
     expect(cluster.node("c").state.log.lastIndex).to.equal(log.lastIndex);
   });
 
-  it("acknowledges nothing that it has not taken", () => {
+  it("acknowledges nothing that it has not accepted", () => {
     setRoom("b", "none");
     setRoom("c", "none");
     const { commitIndex } = cluster.node("a").state.log;
@@ -72,8 +72,8 @@ describe("a follower without room", () => {
   });
 });
 
-describe("a log where room is scarce", () => {
-  it("is cut right behind the snapshot, whatever else would stay for followers", () => {
+describe("a log on a disk that is low on space", () => {
+  it("is compacted right up to the snapshot, retaining nothing for followers", () => {
     const cluster = new CoreCluster(["a"], { trailingEntries: 1000 });
     const a = cluster.elect("a");
     cluster.propose("a", "1");

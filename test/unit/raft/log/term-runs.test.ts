@@ -41,12 +41,12 @@ describe("term runs", () => {
     expect(termsOf(log)).to.deep.equal([5, 6, null]);
   });
 
-  it("refuse a gap and a falling term", () => {
+  it("reject a gap and a decreasing term", () => {
     expect(() => addTerm(runsOf(1, 2), { term: 2, index: 4 })).to.throw("gap");
     expect(() => addTerm(runsOf(1, 2), { term: 1, index: 3 })).to.throw("never decrease");
   });
 
-  it("find where logs may meet", () => {
+  it("find where two logs may match", () => {
     const log = runsOf(2, 2, 4, 4, 4, 7);
     expect(lastEntryAtOrBelowTerm(log, 6, 9)).to.deep.equal({ index: 6, term: 7 });
     expect(lastEntryAtOrBelowTerm(log, 6, 5)).to.deep.equal({ index: 5, term: 4 });
@@ -60,7 +60,7 @@ describe("term runs", () => {
     expect(lastEntryAtOrBelowTerm(log, 6, 3)).to.deep.equal({ index: 4, term: 0 });
   });
 
-  it("answer as a list of terms would, whatever is done to them", () => {
+  it("behave like a list of terms under any operations", () => {
     const random = createRandom(3);
     for (let round = 0; round < 200; round += 1) {
       const log = runsOf();

@@ -39,7 +39,7 @@ describe("configuration", () => {
     expect(after(configurationOf(["a"], ["b"]), add("b"))).to.deep.equal(configurationOf(["a", "b"]));
   });
 
-  it("who is removed is in no list any more: a learner, and one that was to become it", () => {
+  it("a removed node is in no list: neither a learner, nor a voter that was to become one", () => {
     expect(after(configurationOf(["a"], ["b"]), remove("b"))).to.deep.equal(configurationOf(["a"]));
     const steps = [learn("a"), remove("a"), add("d")];
     const joint = changed(abc, { steps, transition: "jointExplicit" });
@@ -54,7 +54,7 @@ describe("configuration", () => {
     expect(Object.keys(grown.members).sort()).to.deep.equal(memberIds(grown));
   });
 
-  it("refuses two voters at once, the last voter's removal, and what a joint configuration does not allow", () => {
+  it("rejects two voters at once, the last voter's removal, and what a joint configuration does not allow", () => {
     expect(simple(abc, [add("d"), remove("a")])).to.include({ kind: "refused", reason: "invalidConfiguration" });
     expect(simple(configurationOf(["a"]), [remove("a")])).to.include({ kind: "refused", reason: "lastVoter" });
     const joint = changed(abc, { steps: [add("d"), remove("a")], transition: "jointExplicit" });
@@ -63,7 +63,7 @@ describe("configuration", () => {
     expect(leaveJoint(abc)).to.include({ kind: "refused" });
   });
 
-  it("a joint configuration keeps the former voters, and those demoted as learners to be", () => {
+  it("a joint configuration keeps the former voters, and lists demoted ones as future learners", () => {
     const joint = changed(abc, { steps: [learn("a"), remove("b"), add("d")], transition: "jointImplicit" });
     expect(joint).to.deep.include({
       voters: ["c", "d"],
@@ -76,19 +76,19 @@ describe("configuration", () => {
     expect(changed(joint, { steps: [], transition: "auto" })).to.deep.equal(configurationOf(["c", "d"], ["a"]));
   });
 
-  it("several steps go through a joint configuration by themselves, one does not", () => {
+  it("several steps automatically go through a joint configuration, and a single step does not", () => {
     expect(changed(abc, { steps: [add("d"), add("e")], transition: "auto" }).votersOutgoing).to.deep.equal(abc.voters);
     expect(changed(abc, { steps: [add("d")], transition: "auto" }).votersOutgoing).to.deep.equal([]);
   });
 
-  it("a committed change about an unknown id changes nothing; one that is proposed is refused", () => {
+  it("a committed change for an unknown id changes nothing; a proposed one is rejected", () => {
     expect(changed(abc, { steps: [remove("x")], transition: "auto" })).to.deep.equal(abc);
     expect(refusalOf(abc, { steps: [remove("x")], transition: "auto" })).to.equal("invalidConfiguration");
     expect(refusalOf(abc, { steps: [remove("a")], transition: "auto" })).to.equal(null);
     expect(refusalOf(configurationOf(["a"]), { steps: [remove("a")], transition: "auto" })).to.equal("lastVoter");
   });
 
-  it("a change that cannot follow leaves the configuration as it was", () => {
+  it("an invalid change leaves the configuration as it was", () => {
     expect(changed(abc, { steps: [], transition: "auto" })).to.equal(abc);
     expect(tryChange(abc, { steps: [], transition: "auto" })).to.include({ kind: "refused" });
   });

@@ -8,14 +8,14 @@ import { type CoreNode, firstLevelOf, memberOf } from "../../../support/core-nod
 
 type Levels = Readonly<Record<"a" | "b" | "c", number>>;
 
-/** Voters a and b and learner c, each of a release that reads up to its level. */
+/** Voters a and b and learner c, each on a release that supports up to the given cluster version. */
 function clusterOf(levels: Levels): CoreCluster {
   const cluster = new CoreCluster(["a", "b", "c"], {}, firstLevelOf(["a", "b"], ["c"]));
   for (const node of cluster.nodes) startAs(node, levels[node.id as keyof Levels]);
   return cluster;
 }
 
-/** The next process of the node is of another release. */
+/** Restarts the node on another release. */
 function startAs(node: CoreNode, levelMax: number): void {
   node.crash();
   node.options = { ...node.options, levelMax };
@@ -36,8 +36,8 @@ function isRaise(message: Message): boolean {
   return message.entries.some((entry) => entry.kind === "configuration" && entry.change.level !== undefined);
 }
 
-describe("the cluster's level", () => {
-  it("is raised to what all members read, learners too, and everybody learns it by the log", () => {
+describe("the cluster version", () => {
+  it("is raised to what all members support, learners included, and every node learns it from the log", () => {
     const cluster = clusterOf({ a: 4, b: 4, c: 3 });
     cluster.elect("a");
     cluster.tick(3);
@@ -45,7 +45,7 @@ describe("the cluster's level", () => {
     expect(cluster.node("b").state.configuration.voters, "no member changes with it").to.deep.equal(["a", "b"]);
   });
 
-  it("stays while a member reads only the first, and writes nothing that names it", () => {
+  it("stays while a member supports only version 1, and no entry names it", () => {
     const cluster = clusterOf({ a: 4, b: 4, c: 1 });
     cluster.elect("a");
     cluster.tick(30);
@@ -55,7 +55,7 @@ describe("the cluster's level", () => {
     }
   });
 
-  it("stays while a member is away, without any other change waiting for it, and is raised when that is back", () => {
+  it("stays while a member is unreachable, without blocking other changes, and is raised when it returns", () => {
     const cluster = clusterOf({ a: 2, b: 2, c: 2 });
     cluster.node("c").crash();
     const a = cluster.elect("a");
@@ -71,7 +71,7 @@ describe("the cluster's level", () => {
     expect(levelsIn(cluster)).to.deep.equal([2, 2, 2]);
   });
 
-  it("is not raised on the word of a newer release that has gone from a member", () => {
+  it("is not raised on the report of a newer release that a member no longer runs", () => {
     const cluster = clusterOf({ a: 2, b: 1, c: 2 });
     const a = cluster.elect("a");
     cluster.tick(3);
@@ -83,9 +83,9 @@ describe("the cluster's level", () => {
     expect(levelsIn(cluster)).to.deep.equal([1, 1, 1]);
   });
 
-  it("is not raised on the word of a data directory that was replaced", () => {
+  it("is not raised on the report of a data directory that was replaced", () => {
     const cluster = clusterOf({ a: 2, b: 1, c: 2 });
-    // Of c the leader hears nothing but what the test says.
+    // The leader receives only the messages from c that the test injects.
     cluster.loses = ({ from }) => from === "c";
     const a = cluster.elect("a");
     const says = (incarnation: string) => {
@@ -110,7 +110,7 @@ describe("the cluster's level", () => {
     expect(levelOf(a.state.configuration)).to.equal(2);
   });
 
-  it("is raised by the next leader when the first fell with its raise", () => {
+  it("is raised by the next leader if the first one crashed during its raise", () => {
     const cluster = clusterOf({ a: 2, b: 2, c: 2 });
     cluster.loses = isRaise;
     cluster.elect("a");
@@ -118,13 +118,13 @@ describe("the cluster's level", () => {
     expect(levelsIn(cluster)).to.deep.equal([1, 1, 1]);
     cluster.node("a").crash();
     cluster.loses = () => false;
-    // A vote of two is missing until a is back, whose log holds the raise.
+    // No majority can vote until a, whose log holds the raise, is back.
     cluster.node("a").restart();
     cluster.tick(40);
     expect(levelsIn(cluster)).to.deep.equal([2, 2, 2]);
   });
 
-  it("reaches no node that went back to an older release while it was raised", () => {
+  it("reaches no node that was downgraded while it was raised", () => {
     const cluster = clusterOf({ a: 2, b: 2, c: 2 });
     cluster.loses = (message) => message.to === "c" && isRaise(message);
     cluster.elect("a");
@@ -152,7 +152,7 @@ describe("the cluster's level", () => {
     expect(levelOf(a.state.configuration)).to.equal(5);
   });
 
-  it("is raised by leaders alone: a proposal that names one is refused", () => {
+  it("is raised only by leaders: a proposal that names a version is rejected", () => {
     const cluster = clusterOf({ a: 2, b: 2, c: 1 });
     const a = cluster.elect("a");
     const change = { steps: [], transition: "auto", level: 2 } as const;

@@ -12,8 +12,8 @@ import { clusterWithUnnamed, restart } from "../../../support/witnesses.ts";
 
 const window = { messagesMax: 4, bytesMax: 100 };
 
-describe("a change of members that takes effect", () => {
-  it("commits at once what the members that are left hold", () => {
+describe("a membership change that takes effect", () => {
+  it("commits at once what the remaining members hold", () => {
     const cluster = new CoreCluster(["a", "b"]);
     const a = cluster.elect("a");
     cluster.loses = (message) =>
@@ -26,7 +26,7 @@ describe("a change of members that takes effect", () => {
     expect(a.commands).to.deep.equal(["x"]);
   });
 
-  it("ends a transfer to who is no voter any more, and to nobody else", () => {
+  it("ends a transfer only if its target is no longer a voter", () => {
     const { state } = new CoreCluster(["a", "b", "c"]).elect("a");
     state.transferee = "b";
     const update = { kind: "update", nodeId: "b", member: memberOf("b") } as const;
@@ -36,7 +36,7 @@ describe("a change of members that takes effect", () => {
     expect(state.transferee).to.equal(null);
   });
 
-  it("makes a member of one that was none, which is removed when it is taken out again, not before", () => {
+  it("makes a non-member a member, which counts as removed only once it is removed again", () => {
     const { state } = new CoreCluster(["d"], {}, configurationOf(["a", "b"])).node("d");
     expect(isRemoved(state), "it has yet to join").to.equal(false);
     onConfigurationApplied(state, {
@@ -48,7 +48,7 @@ describe("a change of members that takes effect", () => {
     expect(isRemoved(state)).to.equal(true);
   });
 
-  it("keeps what is known of those who stay, and begins with a new one at the end of the log, at once", () => {
+  it("keeps the progress of remaining members, and probes a new one at once at the end of the log", () => {
     const known = recounted(configurationOf(["a", "b"]), [], { lastIndex: 7, window });
     for (const progress of known) {
       expect(progress).to.include({ kind: "probe", matchIndex: 0, nextIndex: 7, recentActive: true, due: "entries" });
@@ -60,10 +60,10 @@ describe("a change of members that takes effect", () => {
   });
 });
 
-describe("a voter whose directory the configuration does not name", () => {
+describe("a voter whose incarnation the configuration does not list", () => {
   const named = { a: memberOf("a"), b: memberOf("b"), c: memberOf("c") };
 
-  it("is named by the leader, with one change each, and so is the leader itself", () => {
+  it("gets it recorded by the leader, one change per voter, as does the leader itself", () => {
     const cluster = clusterWithUnnamed("a", "c");
     const a = cluster.elect("a");
     cluster.tick(5);
@@ -71,7 +71,7 @@ describe("a voter whose directory the configuration does not name", () => {
     expect(a.state.log.lastIndex, "the term's first entry, and two changes").to.equal(3);
   });
 
-  it("is named only once it follows the log, and holds up nobody else", () => {
+  it("gets it recorded only once it follows the log, and blocks no other voter", () => {
     const cluster = clusterWithUnnamed("b", "c");
     cluster.node("b").crash();
     const a = cluster.elect("a");
@@ -90,7 +90,7 @@ describe("a voter whose directory the configuration does not name", () => {
 });
 
 describe("a learner that is meant to vote", () => {
-  /** A leader of a, with a learner b, and a log of 2000 entries that are committed. */
+  /** Leader a with learner b, and a log of 2000 committed entries. */
   function withLearner(standing: Member["standing"]): CoreNode {
     const cluster = new CoreCluster(["a"]);
     const a = cluster.elect("a");
@@ -105,7 +105,7 @@ describe("a learner that is meant to vote", () => {
     return a;
   }
 
-  it("is promoted once it is a thousand entries behind, no more", () => {
+  it("is promoted once it is at most a thousand entries behind", () => {
     const a = withLearner("voter");
     Object.assign(progressOfMember(a.state, "b") ?? {}, { matchIndex: 999 });
     changeByItself(a.state);
@@ -189,7 +189,7 @@ describe("a learner that is meant to vote", () => {
       expect(a.state.log.lastIndex).to.equal(2000);
     });
 
-  it("is one by its standing: another stays a learner", () => {
+  it("is identified by its intended role: any other learner stays a learner", () => {
     const a = withLearner("learner");
     changeByItself(a.state);
     expect(a.state.log.lastIndex).to.equal(2000);

@@ -9,13 +9,13 @@ function ledByA(): CoreCluster {
   return cluster;
 }
 
-/** The kinds of what a node says at the end of its turn, and to whom. */
+/** The kinds and recipients of the messages that a node sends at the end of its step. */
 function said(cluster: CoreCluster, id: string): string[] {
   return cluster.turn(cluster.node(id)).messages.map(({ kind, to }) => `${kind} ${to}`);
 }
 
 describe("a transfer of leadership", () => {
-  it("is ignored for the leader itself, a learner, and who is no member", () => {
+  it("is ignored for the leader itself, a learner, and a non-member", () => {
     for (const transferee of ["a", "d", "z"]) {
       const cluster = ledByA();
       const a = cluster.node("a");
@@ -25,7 +25,7 @@ describe("a transfer of leadership", () => {
     }
   });
 
-  it("tells the target at once when it holds all, and not a second time when it is asked for again", () => {
+  it("notifies an up-to-date target at once, and not again if the request is repeated", () => {
     const cluster = ledByA();
     const a = cluster.node("a");
     a.step({ kind: "transferLeadership", transferee: "b" });
@@ -50,7 +50,7 @@ describe("a transfer of leadership", () => {
     expect(cluster.leaders.map(({ id }) => id)).to.deep.equal(["b"]);
   });
 
-  it("has an election timeout from its beginning, and is over then", () => {
+  it("expires one election timeout after it starts", () => {
     const cluster = ledByA();
     const a = cluster.node("a");
     cluster.tick(6);
@@ -69,7 +69,7 @@ describe("a transfer of leadership", () => {
     expect(a.proposals.accepted.at(-1)?.proposalId).to.equal(6);
   });
 
-  it("is passed on by a follower to the leader it knows, and by nobody else", () => {
+  it("is forwarded only by a follower, to the leader that it knows", () => {
     const cluster = ledByA();
     const c = cluster.node("c");
     c.step({ kind: "transferLeadership", transferee: "b" });

@@ -5,7 +5,7 @@ import type { Configuration } from "../../../../src/raft/types.ts";
 import { CoreCluster } from "../../../support/core-cluster.ts";
 import { configurationOf } from "../../../support/core-node.ts";
 
-/** b asks a, which leads; what a says in the turn in which the question has come. */
+/** A follower requests a read from leader a. Returns the messages that a sends in that step. */
 function askedBy(asker: string, configuration: Configuration): { readonly cluster: CoreCluster; said: Message[] } {
   const ids = Object.keys(configuration.members);
   const cluster = new CoreCluster(ids, { readConfirmation: "asker" }, configuration);
@@ -24,8 +24,8 @@ function ask(cluster: CoreCluster, asker: string): void {
 
 const kinds = (messages: readonly Message[]): string[] => [...new Set(messages.map(({ kind }) => kind))];
 
-describe("a read that a voter asks for", () => {
-  it("is confirmed by its question where it and the leader are a quorum", () => {
+describe("a read that a voter requests", () => {
+  it("is confirmed by the request itself if the voter and the leader form a quorum", () => {
     for (const voters of [
       ["a", "b"],
       ["a", "b", "c"],
@@ -37,7 +37,7 @@ describe("a read that a voter asks for", () => {
     }
   });
 
-  it("needs a round where they are none: of five, of four, and of either half of a joint configuration", () => {
+  it("needs a round if they do not: among five, among four, and in either half of a joint configuration", () => {
     const joint = {
       ...configurationOf(["a", "b", "c", "d", "e"]),
       voters: ["a", "b", "c"],
@@ -55,7 +55,7 @@ describe("a read that a voter asks for", () => {
     }
   });
 
-  it("is not granted by a leader of five that was cut off together with who asks", () => {
+  it("is not granted by a leader of five that was cut off together with the requester", () => {
     const cluster = new CoreCluster(["a", "b", "c", "d", "e"], { readConfirmation: "asker" });
     cluster.elect("a");
     cluster.isolate("a", "b");
@@ -72,7 +72,7 @@ describe("a read that a voter asks for", () => {
     expect(cluster.node("b").granted).to.deep.equal([{ readId: 7, readIndex: c.state.log.lastIndex }]);
   });
 
-  it("needs a round where a learner asks, and where nobody counts who asks", () => {
+  it("needs a round if a learner requests it, or if requesters are not counted", () => {
     const { said } = askedBy("d", configurationOf(["a", "b", "c"], ["d"]));
     expect(kinds(said)).to.deep.equal(["heartbeatRequest"]);
   });
@@ -94,7 +94,7 @@ describe("a read that a voter asks for", () => {
     expect(cluster.node("c").granted).to.deep.equal([{ readId: 7, readIndex: b.state.log.lastIndex }]);
   });
 
-  it("is not confirmed by a question of an earlier term", () => {
+  it("is not confirmed by a request from an earlier term", () => {
     const cluster = new CoreCluster(["a", "b", "c"], { readConfirmation: "asker" });
     const a = cluster.elect("a");
     const term = a.state.currentTerm - 1;

@@ -6,7 +6,7 @@ import { CoreCluster } from "../../../support/core-cluster.ts";
 const unappliedBytesMax = 10_000;
 const windowBytes = 2_000;
 
-/** Where b's state machine stands still, c is away, and a leads: each commit needs b. */
+/** b's state machine is stalled, c is unreachable, and a leads, so each commit needs b. */
 describe("a follower whose state machine lags", () => {
   let cluster: CoreCluster;
 
@@ -21,7 +21,7 @@ describe("a follower whose state machine lags", () => {
     const { log } = cluster.node(id).state;
     return bytesBetween(log.weight, log.appliedIndex, log.lastIndex);
   };
-  /** To whom a snapshot goes from now on. */
+  /** Collects the recipients of snapshots from now on. */
   const snapshotsSent = (): readonly string[] => {
     const sent: string[] = [];
     cluster.loses = ({ kind, to }) => {
@@ -46,14 +46,14 @@ describe("a follower whose state machine lags", () => {
     cluster.node("b").executes = false;
   });
 
-  it("holds commits back that need it, within the bound", () => {
+  it("delays commits that need it, to stay within the limit", () => {
     cluster.node("c").crash();
     write(500);
     expect(unapplied("b")).to.be.within(unappliedBytesMax, unappliedBytesMax + 3 * windowBytes);
     expect(commitOf("a")).to.be.below(cluster.node("a").state.log.lastIndex);
   });
 
-  it("lets them go on as soon as its state machine does, without a resend", () => {
+  it("releases them as soon as its state machine resumes, without a resend", () => {
     cluster.node("c").crash();
     write(500);
     const sent: number[] = [];
@@ -70,7 +70,7 @@ describe("a follower whose state machine lags", () => {
     expect(cluster.node("b").disk.applied).to.deep.equal(cluster.node("a").disk.applied);
   });
 
-  it("holds nobody back when it is not needed, and lags within the bound", () => {
+  it("delays nothing when it is not needed, and lags within the limit", () => {
     write(500);
     expect(commitOf("a")).to.equal(cluster.node("a").state.log.lastIndex);
     expect(unapplied("b")).to.be.at.most(unappliedBytesMax + 3 * windowBytes);
@@ -79,10 +79,10 @@ describe("a follower whose state machine lags", () => {
     expect(cluster.node("b").disk.applied).to.deep.equal(cluster.node("a").disk.applied);
   });
 
-  it("keeps a new leader from nothing but writes beyond the bound: it learns what is committed, and grants reads", () => {
+  it("blocks only a new leader's writes beyond the limit: the leader learns the commit index, and grants reads", () => {
     write(500);
     cluster.node("a").crash();
-    // So long without a leader, b votes.
+    // After this long without a leader, b grants votes.
     cluster.tick(10, ["b"]);
     const c = cluster.elect("c");
     const { log } = c.state;
@@ -97,7 +97,7 @@ describe("a follower whose state machine lags", () => {
     expect(log.commitIndex).to.equal(log.lastIndex);
   });
 
-  it("stays within the bound when the leader changes and commits without it", () => {
+  it("stays within the limit when the leader changes and commits without it", () => {
     write(500);
     const a = cluster.node("a");
     // A few entries per read, as the byte limit of a real log allows.
@@ -117,7 +117,7 @@ describe("a follower whose state machine lags", () => {
     expect(cluster.node("b").disk.applied).to.deep.equal(c.disk.applied);
   });
 
-  it("takes what was lost on its way, although its leader begins with what it has", () => {
+  it("accepts entries that were lost in transit, although the leader resends from entries that it already has", () => {
     write(51);
     const { acknowledged, log } = cluster.node("b").state;
     expect(acknowledged.toldIndex).to.be.below(log.commitIndex);
@@ -128,7 +128,7 @@ describe("a follower whose state machine lags", () => {
     expect(log.lastIndex).to.equal(cluster.node("a").state.log.lastIndex);
   });
 
-  it("gets one snapshot, not one after the other, when its leader has cut the log above what it was told", () => {
+  it("gets one snapshot, not a series, when the leader has compacted beyond the acknowledged index", () => {
     write(53);
     const a = cluster.node("a");
     a.step({ kind: "room", room: "scarce" });
@@ -144,7 +144,7 @@ describe("a follower whose state machine lags", () => {
     expect(cluster.node("b").state.log.lastIndex).to.equal(a.state.log.lastIndex);
   });
 
-  it("leads when the others need its log, though its state machine stands still", () => {
+  it("leads when the others need its log, although its state machine is stalled", () => {
     write(30);
     cluster.isolate("c");
     write(3);
@@ -154,7 +154,7 @@ describe("a follower whose state machine lags", () => {
     expect(cluster.leaders.map(({ id }) => id)).to.deep.equal(["b"]);
   });
 
-  it("gets no snapshot from a new leader that has cut its log above what is applied here", () => {
+  it("gets no snapshot from a new leader that has compacted beyond this follower's applied index", () => {
     write(100);
     const [b, c] = [cluster.node("b"), cluster.node("c")];
     c.snapshot();

@@ -27,22 +27,22 @@ function matched(matchIndex: number): Message {
   return { kind: "appendEntriesMatched", from: "b", to: "a", term: 1, matchIndex };
 }
 
-describe("the answer to an append", () => {
-  it("ends the probing of a member though it has nothing new, when it says where the logs are known to meet", () => {
+describe("the response to an append", () => {
+  it("ends probing if it confirms the known match index, even without new entries", () => {
     const { ofB, hear } = ledByA();
     becomeProbe(ofB);
     hear(matched(3));
     expect(ofB).to.include({ kind: "replicate", matchIndex: 3, nextIndex: 4 });
   });
 
-  it("ends no probing when it is of before what is known", () => {
+  it("does not end probing if it is below the known match index", () => {
     const { ofB, hear } = ledByA();
     becomeProbe(ofB);
     hear(matched(2));
     expect(ofB).to.include({ kind: "probe", matchIndex: 3 });
   });
 
-  it("changes nothing on the way when it repeats what is known", () => {
+  it("changes nothing in flight if it repeats the known match index", () => {
     const { a, ofB, hear } = ledByA();
     const before = { ...ofB };
     hear(matched(3));
@@ -65,7 +65,7 @@ describe("the answer to an append", () => {
     }
   });
 
-  it("lets entries go on at once when a member that was probed meets the log further down", () => {
+  it("resumes replication at once when a probed member matches at a lower index", () => {
     const { a, ofB, hear } = ledByA();
     Object.assign(ofB, { matchIndex: 0, nextIndex: 2 });
     becomeProbe(ofB);
@@ -78,8 +78,8 @@ describe("the answer to an append", () => {
   });
 });
 
-describe("an append whose entries do not follow each other", () => {
-  it("is never taken", () => {
+describe("an append whose entries are not consecutive", () => {
+  it("is never accepted", () => {
     const b = new CoreCluster(["a", "b", "c"]).node("b");
     const entry = (index: number) => ({ kind: "noop", term: 1, index, time: 0 }) as const;
     for (const entries of [[entry(2)], [entry(1), entry(3)]]) {

@@ -4,7 +4,7 @@ import type { AppendEntriesRequest } from "../../../../src/raft/message.ts";
 import type { RaftOptions } from "../../../../src/raft/options.ts";
 import { CoreCluster } from "../../../support/core-cluster.ts";
 
-/** Of a, b and c, led by a; what a sends b, as the indices that it brings and the commit index that it tells. */
+/** A cluster of a, b and c, led by a. Records each append from a to b as its entry indexes and commit index. */
 function ledByA(commitNotice: RaftOptions["commitNotice"]): {
   readonly cluster: CoreCluster;
   readonly toB: () => (readonly [entries: readonly number[], leaderCommit: number])[];
@@ -22,7 +22,7 @@ function ledByA(commitNotice: RaftOptions["commitNotice"]): {
   return { cluster, toB };
 }
 
-/** c has the entry, a's own disk too: it is committed, and b has not answered. */
+/** Commits the entry with c and a's own disk, before b has responded. */
 function commitWithoutB(cluster: CoreCluster): void {
   const [a, c] = [cluster.node("a"), cluster.node("c")];
   for (const message of cluster.network.splice(0)) if (message.to === "c") cluster.deliver(message);
@@ -33,8 +33,8 @@ function commitWithoutB(cluster: CoreCluster): void {
   for (const message of cluster.network.splice(0)) cluster.deliver(message);
 }
 
-describe("news of a commit", () => {
-  it("leaves at once when it is eager", () => {
+describe("a commit notice", () => {
+  it("is sent at once in eager mode", () => {
     const { cluster, toB } = ledByA("eager");
     cluster.propose("a", "x");
     expect(toB()).to.deep.equal([[[2], 1]]);
@@ -42,7 +42,7 @@ describe("news of a commit", () => {
     expect(toB()).to.deep.equal([[[], 2]]);
   });
 
-  it("waits for the next entries, or for the answer, of a follower that has one to give", () => {
+  it("waits for the next entries, or for the response of a follower with an append in flight", () => {
     const { cluster, toB } = ledByA("withEntries");
     cluster.propose("a", "x");
     const [sent] = toB();
@@ -55,19 +55,19 @@ describe("news of a commit", () => {
     for (const matchIndex of [2, 3]) {
       cluster.deliver({ kind: "appendEntriesMatched", from: "b", to: "a", term: 1, matchIndex });
     }
-    // y is committed by a's own disk and b, which has nothing more to answer.
+    // a's own disk and b commit y, and b has no response outstanding.
     cluster.node("a").persist();
     expect(cluster.node("a").state.log.commitIndex).to.equal(3);
     expect(toB()).to.deep.equal([[[], 3]]);
   });
 });
 
-/** Turns of one tick that make a leader busy: at most 25 ms between them, with ticks of 100 ms. */
+/** The steps per tick that make a leader busy: at most 25 ms apart, with ticks of 100 ms. */
 const busyTurns = 4;
-/** Entries of one turn. */
+/** The entries per step. */
 const crowd = 4;
 
-/** a leads b and c and has made so many appends within its last tick; the appends to b from now on are recorded. */
+/** a leads b and c, and has made the given number of appends in its last tick. Records the appends to b from now on. */
 function busyLeader(
   turns = busyTurns,
   changes: Partial<RaftOptions> = {},
@@ -86,7 +86,7 @@ function busyLeader(
   return { cluster, toB };
 }
 
-/** Turns that bring so many entries each. */
+/** Runs steps that each propose `entries` entries. */
 function put(cluster: CoreCluster, turns: number, entries = crowd): void {
   for (let turn = 0; turn < turns; turn += 1) {
     for (let entry = 0; entry < entries; entry += 1) cluster.propose("a", `x${turn}/${entry}`);
@@ -96,7 +96,7 @@ function put(cluster: CoreCluster, turns: number, entries = crowd): void {
 
 const commitAt = (cluster: CoreCluster, id: string): number => cluster.node(id).state.log.commitIndex;
 
-describe("news of a commit while entries follow each other closely", () => {
+describe("a commit notice while entries arrive in quick succession", () => {
   it("comes with the next entries", () => {
     const { cluster, toB } = busyLeader();
     const before = commitAt(cluster, "b");
@@ -109,7 +109,7 @@ describe("news of a commit while entries follow each other closely", () => {
     expect(commitAt(cluster, "b")).to.equal(before + crowd);
   });
 
-  it("comes with a heartbeat where no more entries do, and at once from the tick after on", () => {
+  it("comes with a heartbeat if no more entries follow, and at once from the next tick on", () => {
     const { cluster, toB } = busyLeader();
     put(cluster, 1);
     expect(commitAt(cluster, "b")).to.be.below(commitAt(cluster, "a"));
@@ -120,20 +120,20 @@ describe("news of a commit while entries follow each other closely", () => {
     expect(commitAt(cluster, "b")).to.equal(commitAt(cluster, "a"));
   });
 
-  it("comes at once when they are further apart", () => {
+  it("comes at once if the entries are further apart", () => {
     const { cluster, toB } = busyLeader(busyTurns - 1);
     put(cluster, 1);
     expect(commitAt(cluster, "b")).to.equal(commitAt(cluster, "a"));
     expect(toB.map(({ entries }) => entries.length)).to.deep.equal([crowd, 0]);
   });
 
-  it("comes with the next entries of a lone writer, too", () => {
+  it("comes with the next entries of a single writer, too", () => {
     const { cluster } = busyLeader(busyTurns, {}, 1);
     put(cluster, 2, 1);
     expect(commitAt(cluster, "b")).to.equal(commitAt(cluster, "a") - 1);
   });
 
-  it("comes at once where the next heartbeat is far", () => {
+  it("comes at once if the next heartbeat is far off", () => {
     for (const [tickMs, heartbeatTicks, behind] of [
       [250, 1, crowd],
       [1000, 1, 0],
@@ -146,7 +146,7 @@ describe("news of a commit while entries follow each other closely", () => {
     }
   });
 
-  it("comes at once to a follower that handed the commands on, and to no other for that", () => {
+  it("comes at once only to the follower that forwarded the commands", () => {
     const { cluster } = busyLeader();
     cluster.propose("b", "y");
     cluster.settle();
@@ -167,7 +167,7 @@ describe("news of a commit while entries follow each other closely", () => {
     expect(toB.map(({ entries }) => entries.length)).to.deep.equal([crowd]);
   });
 
-  it("comes at once to a follower where somebody reads by the lease, and to no other for that", () => {
+  it("comes at once only to a follower that serves lease reads", () => {
     const { cluster } = busyLeader(busyTurns, { voteHoldMs: 1000 });
     put(cluster, 1);
     const committed = commitAt(cluster, "a");
@@ -179,7 +179,7 @@ describe("news of a commit while entries follow each other closely", () => {
     expect(commitAt(cluster, "c")).to.be.below(committed);
   });
 
-  it("comes at once of a change of members", () => {
+  it("comes at once for a membership change", () => {
     const { cluster } = busyLeader();
     const member = { raftAddr: "127.0.0.1:1", httpAddr: "127.0.0.1:2", incarnation: "", standing: "learner" } as const;
     cluster.change("a", { steps: [{ kind: "addLearner", nodeId: "d", member }], transition: "auto" });
@@ -188,7 +188,7 @@ describe("news of a commit while entries follow each other closely", () => {
     expect(cluster.node("c").state.configuration.learners).to.deep.equal(["d"]);
   });
 
-  it("is no matter of an earlier lead", () => {
+  it("does not depend on an earlier leadership", () => {
     const { cluster } = busyLeader();
     for (const [leader, next] of [
       ["a", "c"],

@@ -4,8 +4,8 @@ import { furthestFollower, progressOfMember } from "../../../../src/raft/replica
 import { CoreCluster } from "../../../support/core-cluster.ts";
 import { configurationOf } from "../../../support/core-node.ts";
 
-describe("the follower to lead next", () => {
-  it("is the voter whose log reaches furthest of those that were heard lately", () => {
+describe("the best successor of a leader", () => {
+  it("is the voter with the longest log among those with recent contact", () => {
     const cluster = new CoreCluster(["a", "b", "c", "d"], {}, configurationOf(["a", "b", "c"], ["d"]));
     const { state } = cluster.elect("a");
     const know = (id: string, matchIndex: number, recentActive = true): void => {

@@ -24,12 +24,12 @@ function observed(): { readonly cluster: CoreCluster; readonly ticksOf: (ticks: 
 }
 
 describe("heartbeats", () => {
-  it("are fewer while they bring nothing new", () => {
+  it("are less frequent while they carry nothing new", () => {
     const { ticksOf } = observed();
     expect(ticksOf(9)).to.deep.equal([3, 6, 9]);
   });
 
-  it("are as many as can be from when one is not answered until one is", () => {
+  it("are sent at the full rate from a missed response until the next response", () => {
     const { cluster, ticksOf } = observed();
     cluster.loses = ({ from }) => from === "c";
     expect(ticksOf(7)).to.deep.equal([3, 4, 5, 6, 7]);
@@ -37,7 +37,7 @@ describe("heartbeats", () => {
     expect(ticksOf(6)).to.deep.equal([1, 4]);
   });
 
-  it("come with the next tick after a message was lost, or a connection reset: the follower soon campaigns", () => {
+  it("are sent with the next tick after a lost message or a connection reset, since the follower would soon campaign", () => {
     for (const kind of ["peerUnreachable", "peerDisconnected"] as const) {
       const { cluster, ticksOf } = observed();
       cluster.node("a").step({ kind, peer: "b" });
@@ -45,7 +45,7 @@ describe("heartbeats", () => {
     }
   });
 
-  it("bring what is committed with the next tick", () => {
+  it("carry a new commit index with the next tick", () => {
     const { cluster, ticksOf } = observed();
     cluster.loses = ({ kind, to }) => kind === "appendEntriesRequest" && to === "c";
     cluster.propose("a", "x");

@@ -43,7 +43,7 @@ describe("inflights", () => {
     expect(isFull(inflights)).to.equal(false);
   });
 
-  it("take no more memory than their window, however long they run", () => {
+  it("use no more memory than their window, however long they run", () => {
     const inflights = createInflights({ messagesMax: 4, bytesMax: 1e9 });
     for (let index = 1; index <= 1000; index += 1) {
       addInflight(inflights, index, 1);
@@ -79,7 +79,7 @@ describe("inflights", () => {
 });
 
 describe("progress", () => {
-  it("a probe waits for its answer; a pipeline for its window", () => {
+  it("a probe waits for its response; a pipeline for its window", () => {
     const progress = createProgress({ id: "b", incarnation: "" }, 5, window);
     noteSent(progress, 1, 10);
     expect(isPaused(progress)).to.equal(true);
@@ -92,7 +92,7 @@ describe("progress", () => {
     expect(pipeline.nextIndex).to.equal(10);
   });
 
-  it("matchIndex never goes back, whatever the order of answers", () => {
+  it("matchIndex never decreases, whatever the order of responses", () => {
     const progress = replicating(4);
     expect(advanceMatch(progress, 7)).to.equal(true);
     expect(advanceMatch(progress, 6)).to.equal(false);
@@ -108,7 +108,7 @@ describe("progress", () => {
     expect(probe.nextIndex).to.equal(9);
   });
 
-  it("a rejection that comes while a snapshot is under way changes nothing", () => {
+  it("a rejection that arrives while a snapshot is in flight changes nothing", () => {
     const progress = createProgress({ id: "b", incarnation: "" }, 2, window);
     becomeSnapshot(progress, 20);
     expect(stepBack(progress, 20, 3)).to.equal(false);
@@ -124,7 +124,7 @@ describe("progress", () => {
     expect(probe.nextIndex).to.equal(3);
   });
 
-  it("after a snapshot the log goes on behind it", () => {
+  it("after a snapshot, replication continues with the next entry", () => {
     const progress = createProgress({ id: "b", incarnation: "" }, 2, window);
     becomeSnapshot(progress, 20);
     expect(progress).to.include({ pendingSnapshot: 20, nextIndex: 21, sentCommit: 20 });
@@ -134,13 +134,13 @@ describe("progress", () => {
     expect(progress.pendingSnapshot).to.equal(0);
   });
 
-  it("an answer that repeats what is known says nothing new", () => {
+  it("a response that repeats the known match index reports no progress", () => {
     const progress = replicating(4);
     expect(advanceMatch(progress, 4)).to.equal(false);
     expect(advanceMatch(progress, 5)).to.equal(true);
   });
 
-  it("whose appends are lost has been told of no commit above what is known to be there", () => {
+  it("after lost appends, no commit index above the match index counts as sent", () => {
     const progress = replicating(4);
     noteSent(progress, 3, 10);
     progress.sentCommit = 7;
@@ -151,7 +151,7 @@ describe("progress", () => {
     expect(wantsCommit(progress, 7)).to.equal(true);
   });
 
-  it("tells whether a message without entries would say something new", () => {
+  it("tells whether a message without entries would carry new information", () => {
     const progress = replicating(4);
     noteSent(progress, 1, 1);
     progress.sentCommit = 3;

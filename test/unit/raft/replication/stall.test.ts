@@ -7,7 +7,7 @@ import type { CoreNode } from "../../../support/core-node.ts";
 
 type Part = "persist" | "apply";
 
-/** A node's disk or state machine does nothing any more. */
+/** Stalls a node's disk or state machine. */
 function stop(node: CoreNode, part: Part): void {
   node[part] = () => false;
 }
@@ -19,7 +19,7 @@ function ledByA(): { readonly cluster: CoreCluster; readonly a: CoreNode } {
   return { cluster, a };
 }
 
-describe("a leader whose own part stands still", () => {
+describe("a leader whose disk or state machine stalls", () => {
   for (const part of ["persist", "apply"] as const) {
     const whose = part === "persist" ? "disk" : "state machine";
 
@@ -34,7 +34,7 @@ describe("a leader whose own part stands still", () => {
       expect(cluster.leaders.map(({ id }) => id)).to.deep.equal(["b"]);
     });
 
-    it(`leads on when the ${whose}s of all stand still: nothing is gained by a change`, () => {
+    it(`stays leader when the ${whose}s of all nodes stall: a change gains nothing`, () => {
       const { cluster, a } = ledByA();
       for (const node of cluster.nodes) stop(node, part);
       if (part === "apply") for (const node of cluster.nodes) stop(node, "persist");
@@ -45,7 +45,7 @@ describe("a leader whose own part stands still", () => {
     });
   }
 
-  it("steps down an election timeout later when nobody takes over", () => {
+  it("steps down an election timeout later if no follower takes over", () => {
     const { cluster, a } = ledByA();
     stop(a, "persist");
     const told: Message[] = [];
@@ -57,13 +57,13 @@ describe("a leader whose own part stands still", () => {
     cluster.tick(9);
     expect(a.state.role).to.equal("leader");
     expect(a.state.currentTerm).to.equal(1);
-    // With the check of its quorum the leader begins to listen anew: whom it heard is known a tick later.
+    // The quorum check resets the leader's record of active members, which is filled again a tick later.
     cluster.tick(2);
     expect(a.state.role).to.equal("follower");
     expect(told, "told once").to.have.length(1);
   });
 
-  it("hands over to the follower that is furthest on", () => {
+  it("hands over to the follower that is furthest ahead", () => {
     const { cluster, a } = ledByA();
     stop(a, "persist");
     cluster.loses = ({ kind, to }) => kind === "appendEntriesRequest" && to === "b";
@@ -73,7 +73,7 @@ describe("a leader whose own part stands still", () => {
     expect(cluster.leaders.map(({ id }) => id)).to.deep.equal(["c"]);
   });
 
-  it("stays when it has nobody to hand over to", () => {
+  it("stays leader if it has no follower to hand over to", () => {
     const cluster = new CoreCluster(["a"]);
     const a = cluster.elect("a");
     cluster.tick(1);
@@ -84,8 +84,8 @@ describe("a leader whose own part stands still", () => {
   });
 });
 
-describe("a leader whose own part is slow", () => {
-  it("leads on as long as it gets on, however far it is behind", () => {
+describe("a leader whose disk or state machine is slow", () => {
+  it("stays leader as long as it makes progress, however far it is behind", () => {
     const { cluster, a } = ledByA();
     const persist = a.persist.bind(a);
     let writes = 0;
@@ -101,7 +101,7 @@ describe("a leader whose own part is slow", () => {
     expect(a.state).to.include({ role: "leader", currentTerm: 1 });
   });
 
-  it("leads on while its state machine says that it works, and hands over once that is silent", () => {
+  it("stays leader while its state machine reports activity, and hands over once that stops", () => {
     const { cluster, a } = ledByA();
     stop(a, "apply");
     for (let tick = 0; tick < 60; tick += 1) {
@@ -117,7 +117,7 @@ describe("a leader whose own part is slow", () => {
     expect(cluster.leaders.map(({ id }) => id)).to.deep.equal(["b"]);
   });
 
-  it("counts no standstill while there is nothing to do", () => {
+  it("counts no stall while there is nothing to do", () => {
     const { cluster, a } = ledByA();
     cluster.tick(50);
     expect(a.state.stall).to.deep.equal({
@@ -130,7 +130,7 @@ describe("a leader whose own part is slow", () => {
     });
   });
 
-  it("begins to count anew after each time that it got on", () => {
+  it("restarts the stall count whenever it makes progress", () => {
     const { cluster, a } = ledByA();
     const persist = a.persist.bind(a);
     for (let round = 0; round < 4; round += 1) {

@@ -9,7 +9,7 @@ import { CoreNode, memberOf } from "../../../support/core-node.ts";
 import { clusterOf, copyOf, ids, noticeTicks, restart, write } from "../../../support/witnesses.ts";
 import { addVoter, crashAll, expectEverywhere } from "./support.ts";
 
-/** What happens between a copy of a and the return of c. */
+/** The events between copying a's disk and the return of c. */
 interface Timeline {
   readonly elections: number;
   readonly writes: number;
@@ -29,7 +29,7 @@ function run(cluster: CoreCluster, other: string, { elections, writes }: Timelin
   cluster.tick(2);
 }
 
-/** a and c commit `first`. Then a returns to an earlier copy while c is cut off, and commits `second` with b. */
+/** a and c commit `first`. Then a is rolled back while c is cut off, and commits `second` with b. */
 function forked(first: Timeline, second: Timeline, options: Partial<RaftOptions> = {}): CoreCluster {
   const cluster = clusterOf(ids, levelMax, options);
   const a = cluster.node("a");
@@ -48,7 +48,7 @@ function stopped(cluster: CoreCluster): readonly string[] {
   return cluster.nodes.filter(({ state }) => (state.inquiry?.contradictedBy ?? null) !== null).map(({ id }) => id);
 }
 
-/** Lets c return, and expects that only c stops, with its disk as it was, and that the others go on. */
+/** Lets c return, and expects that only c stops, with its disk unchanged, while the others continue. */
 function expectOnlyCStops(cluster: CoreCluster): void {
   const c = cluster.node("c");
   const { entries, applied } = copyOf(c);
@@ -102,7 +102,7 @@ describe("a node with committed entries that its cluster lacks", () => {
     expectOnlyCStops(cluster);
   });
 
-  it("stops also if its state has lost them, and only its log has them", () => {
+  it("also stops if its state has lost them, and only its log has them", () => {
     const cluster = forked(short, long);
     const c = cluster.node("c");
     c.crash();
@@ -126,7 +126,7 @@ describe("a node with committed entries that its cluster lacks", () => {
 
 describe("an old copy from when its node was the only voter, with a learner", () => {
   for (const isCommitted of [true, false]) {
-    it(`stops, and its former learner goes on, if its term has ${isCommitted ? "" : "not "}committed`, () => {
+    it(`stops, and its former learner continues, if its term has ${isCommitted ? "" : "not "}committed`, () => {
       const cluster = clusterOf(["a"]);
       const a = cluster.node("a");
       const { configuration } = a.disk;
@@ -165,7 +165,7 @@ describe("an old copy from when its node was the only voter, with a learner", ()
 });
 
 describe("a node whose history agrees with its cluster's", () => {
-  it("goes on after an old copy that nobody noticed, if nothing committed was lost", () => {
+  it("continues after an undetected rollback, if nothing committed was lost", () => {
     const cluster = forked({ elections: 0, writes: 0 }, short);
     cluster.heal();
     restart(cluster, "c");
@@ -174,7 +174,7 @@ describe("a node whose history agrees with its cluster's", () => {
     expectEverywhere(cluster, ["old", "with b", "with b"]);
   });
 
-  it("goes on after more terms than are recorded", () => {
+  it("continues after more terms than are recorded", () => {
     const cluster = clusterOf();
     cluster.isolate("c");
     run(cluster, "b", { elections: historyTermsMax + 2, writes: 1 });

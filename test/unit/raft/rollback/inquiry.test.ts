@@ -14,7 +14,7 @@ import {
 import { crashAll, expectEverywhere, setBack } from "./support.ts";
 
 describe("a node that starts", () => {
-  it("votes and acknowledges only once a quorum, itself included, has answered", () => {
+  it("votes and acknowledges only once a quorum, itself included, has responded", () => {
     const cluster = clusterOf();
     const c = cluster.node("c");
     c.crash();
@@ -33,7 +33,7 @@ describe("a node that starts", () => {
     expect(c.commands).to.deep.equal(["old", "new"]);
   });
 
-  it("asks nobody when it is alone, or when its cluster has older nodes", () => {
+  it("runs no rollback check when it is alone, or when its cluster has older nodes", () => {
     const alone = clusterOf(["a"]);
     alone.node("a").crash();
     restart(alone, "a");
@@ -49,7 +49,7 @@ describe("a node that starts", () => {
     expect(isAsking(older.node("c"))).to.equal(false);
   });
 
-  it("goes on at once after a crash, whatever the others remember", () => {
+  it("continues at once after a crash, whatever the others have recorded", () => {
     const cluster = clusterOf();
     cluster.tick(noticeTicks);
     crashAll(cluster);
@@ -60,8 +60,8 @@ describe("a node that starts", () => {
   });
 });
 
-describe("a node whose disk was set back", () => {
-  it("is found out by the leader, and gets back what it had, without a new term", () => {
+describe("a node whose disk was rolled back", () => {
+  it("is detected by the leader, and gets its entries back without a new term", () => {
     const cluster = clusterOf();
     const c = setBack(cluster, "c", () => write(cluster, "new"));
     let told = 0;
@@ -75,7 +75,7 @@ describe("a node whose disk was set back", () => {
     expect(c.state.floor, "it holds all again").to.equal(null);
   });
 
-  it("costs nothing that was acknowledged when the leader is gone and the third node is behind", () => {
+  it("loses nothing that was acknowledged when the leader is gone and the third node is behind", () => {
     const cluster = clusterOf();
     setBack(cluster, "c", () => {
       write(cluster, "known to b");
@@ -100,7 +100,7 @@ describe("a node whose disk was set back", () => {
       cluster.isolate("b");
       write(cluster, "on a and c alone");
     });
-    // Every voter answers, but the leader says no more.
+    // Every voter responds, but the leader sends nothing else.
     cluster.loses = ({ kind, from }) => from === "a" && !kind.startsWith("witness");
     restart(cluster, "c");
     cluster.tick(2);
@@ -119,7 +119,7 @@ describe("a node whose disk was set back", () => {
     expectEverywhere(cluster, ["old", "on a and c alone"]);
   });
 
-  it("is noticed by its starts when nothing was written since", () => {
+  it("is detected by its start count when nothing was written since", () => {
     const cluster = clusterOf();
     const c = setBack(cluster, "c", () => restart(cluster, "c"));
     restart(cluster, "c");
@@ -131,7 +131,7 @@ describe("a node whose disk was set back", () => {
     expect(isAsking(c), "its next start is one like any other").to.equal(false);
   });
 
-  it("is noticed by them also when the copy was started often before it was heard", () => {
+  it("is detected by its start count even if the copy was started many times before any contact", () => {
     const cluster = clusterOf();
     const c = setBack(cluster, "c", () => restart(cluster, "c"));
     cluster.isolate("c");
@@ -144,7 +144,7 @@ describe("a node whose disk was set back", () => {
     expect(c.state.inquiry?.setBack ?? null).not.to.equal(null);
   });
 
-  it("goes on without a hand when all were set back, each to another time", () => {
+  it("recovers without an operator when all nodes were rolled back, each to a different time", () => {
     const cluster = clusterOf();
     const copies = cluster.nodes.map((node, at) => {
       write(cluster, `before the copy ${at + 1}`);
@@ -161,10 +161,10 @@ describe("a node whose disk was set back", () => {
     expectEverywhere(cluster, longest);
   });
 
-  it("notices it while it runs, when a leader counts on more than it holds", () => {
+  it("detects the rollback while running, when a leader expects more than it holds", () => {
     const cluster = clusterOf();
     const c = setBack(cluster, "c", () => write(cluster, "new"));
-    // The one who knows says nothing while the other makes a quorum.
+    // The node with the newer peer record is silent, while the other completes a quorum.
     cluster.loses = ({ from }) => from === "a";
     restart(cluster, "c");
     expect(isAsking(c)).to.equal(false);
@@ -174,7 +174,7 @@ describe("a node whose disk was set back", () => {
     expect(c.commands).to.deep.equal(["old", "new"]);
   });
 
-  it("is noticed also if the configuration did not name its directory at first", () => {
+  it("is detected even if the configuration did not list its incarnation at first", () => {
     const cluster = clusterWithUnnamed("c");
     cluster.elect("a");
     cluster.tick(2);
@@ -187,7 +187,7 @@ describe("a node whose disk was set back", () => {
     expect(c.state.inquiry?.setBack?.by).to.equal("b");
   });
 
-  it("takes the answer of a voter whose directory the configuration does not name yet", () => {
+  it("accepts the response of a voter whose incarnation the configuration does not list yet", () => {
     const cluster = clusterWithUnnamed("b");
     cluster.loses = ({ kind, to }) => to === "b" && !kind.startsWith("witness");
     cluster.elect("a");
@@ -203,7 +203,7 @@ describe("a node whose disk was set back", () => {
     expect(c.commands).to.deep.equal(["new"]);
   });
 
-  it("is refilled when a voter stays away, but only if the others can do without it", () => {
+  it("is resynced when a voter stays unreachable, but only if the others can do without it", () => {
     const cluster = clusterOf(["a", "b", "c", "d", "e"]);
     const c = setBack(cluster, "c", () => write(cluster, "new"));
     cluster.node("e").crash();

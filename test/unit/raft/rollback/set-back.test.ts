@@ -8,7 +8,10 @@ import type { CoreNode } from "../../../support/core-node.ts";
 import { clusterOf, copyOf, ids, isAsking, noticeTicks, restart, write } from "../../../support/witnesses.ts";
 import { addVoter, crashAll, expectEverywhere, runAs, setBack } from "./support.ts";
 
-/** The disk of c was set back, and only a replaced process runs, under the id of b. `own` is the disk of the real b. */
+/**
+ * c's disk was rolled back, and the only other running process is a replaced one under b's id. `own` is the real b's
+ * disk.
+ */
 function besideReplacedProcess(): { cluster: CoreCluster; b: CoreNode; c: CoreNode; own: CoreNode["disk"] } {
   const cluster = clusterOf();
   const b = cluster.node("b");
@@ -24,7 +27,7 @@ function besideReplacedProcess(): { cluster: CoreCluster; b: CoreNode; c: CoreNo
   return { cluster, b, c, own };
 }
 
-/** The leader a is cut off with entries of its own; then it hears that another one leads, and gets none of its entries. */
+/** Leader a is cut off with uncommitted entries. It then learns of a new leader, but receives none of its entries. */
 function replaceLeader(cluster: CoreCluster): CoreNode {
   cluster.isolate("a");
   for (const text of ["x", "y", "z"]) write(cluster, text);
@@ -37,8 +40,8 @@ function replaceLeader(cluster: CoreCluster): CoreNode {
   return leader;
 }
 
-describe("a disk that was set back, while others are late, away or replaced", () => {
-  it("is found out by one whose answer comes after those of a quorum", () => {
+describe("a disk that was rolled back, while other nodes are late, unreachable or replaced", () => {
+  it("is detected by a node that responds after a quorum has", () => {
     const cluster = clusterOf();
     const c = setBack(cluster, "c", () => {
       cluster.isolate("b");
@@ -57,7 +60,7 @@ describe("a disk that was set back, while others are late, away or replaced", ()
     expectEverywhere(cluster, ["old", "on a and c alone"]);
   });
 
-  it("holds what was committed by its old acknowledgement after another voter had answered", () => {
+  it("holds what its old acknowledgement committed after another voter had responded", () => {
     const cluster = clusterOf();
     const [a, b] = [cluster.node("a"), cluster.node("b")];
     const c = setBack(cluster, "c", () => {
@@ -131,7 +134,7 @@ describe("a disk that was set back, while others are late, away or replaced", ()
     expect(cluster.node("c").commands).to.deep.equal(["old", "new"]);
   });
 
-  it("is not vouched for by the old process of a replaced member, and asks on until the member answers", () => {
+  it("is not cleared by the old process of a replaced member, and retries until the member responds", () => {
     const { cluster, b, c, own } = besideReplacedProcess();
     restart(cluster, "c");
     cluster.tick(3);
@@ -141,7 +144,7 @@ describe("a disk that was set back, while others are late, away or replaced", ()
     expect(c.state.inquiry?.setBack?.by).to.equal("b");
   });
 
-  it("is not refilled on the word of a replaced process: the others could not do without it", () => {
+  it("is not resynced on the response of a replaced process: the others could not do without it", () => {
     const { cluster, c } = besideReplacedProcess();
     restart(cluster, "a", "c");
     cluster.tick(120);
@@ -150,7 +153,7 @@ describe("a disk that was set back, while others are late, away or replaced", ()
     expect(isBeyondForgiving(c.state)).to.equal(false);
   });
 
-  it("does not wait for ever for a voter that was removed after the others had answered", () => {
+  it("does not wait for ever for a voter that was removed after the others had responded", () => {
     const cluster = clusterOf();
     const c = setBack(cluster, "c", () => write(cluster, "new"));
     cluster.loses = ({ from, to }) => from === "b" && to === "c";
@@ -167,7 +170,7 @@ describe("a disk that was set back, while others are late, away or replaced", ()
     expect(c.commands).to.deep.equal(["old", "new"]);
   });
 
-  it("keeps a voter's answer when another directory answers the repeated question", () => {
+  it("keeps a voter's response when another incarnation responds to the repeated request", () => {
     const cluster = clusterOf();
     const b = cluster.node("b");
     const old = copyOf(b);
@@ -185,7 +188,7 @@ describe("a disk that was set back, while others are late, away or replaced", ()
     expect(c.commands).to.deep.equal(["old", "new"]);
   });
 
-  it("is not refilled on the word of others that were set back: all of them would leave", () => {
+  it("is not resynced on the responses of other rolled-back nodes: all of them would leave", () => {
     const cluster = clusterOf(["a", "b", "c", "d", "e"]);
     const copied = ["b", "c", "d"].map((id) => ({ node: cluster.node(id), disk: copyOf(cluster.node(id)) }));
     write(cluster, "new");
@@ -203,7 +206,7 @@ describe("a disk that was set back, while others are late, away or replaced", ()
     expectEverywhere(cluster, ["old", "new"]);
   });
 
-  it("is not refilled on the word of voters that have gone silent since, but when they are back", () => {
+  it("is not resynced on the responses of voters that have since gone silent, only once they return", () => {
     const cluster = clusterOf(["a", "b", "c", "d", "e"]);
     const c = setBack(cluster, "c", () => write(cluster, "new"));
     cluster.node("e").crash();
@@ -218,7 +221,7 @@ describe("a disk that was set back, while others are late, away or replaced", ()
     expect(isBeyondForgiving(c.state)).to.equal(true);
   });
 
-  it("counts another directory whose log reaches as far: it may be the member by a change that this node lacks", () => {
+  it("counts another incarnation whose log reaches as far: a change that this node lacks may have made it the member", () => {
     const cluster = clusterOf();
     const b = cluster.node("b");
     crashAll(cluster);
@@ -227,7 +230,7 @@ describe("a disk that was set back, while others are late, away or replaced", ()
     expect(isAsking(cluster.node("c"))).to.equal(false);
   });
 
-  it("asks again under an id where another directory than the voter's has answered", () => {
+  it("repeats the request to an id from which another incarnation than the voter's has responded", () => {
     const cluster = clusterOf();
     const b = cluster.node("b");
     const c = setBack(cluster, "c", () => write(cluster, "new"));
@@ -243,7 +246,7 @@ describe("a disk that was set back, while others are late, away or replaced", ()
     expect(c.commands).to.deep.equal(["old", "new"]);
   });
 
-  it("is not taken for one when a leader has replaced the end of its log", () => {
+  it("is not assumed when a leader has replaced the end of the log", () => {
     const cluster = clusterOf();
     const a = cluster.node("a");
     replaceLeader(cluster);
@@ -271,7 +274,7 @@ describe("a disk that was set back, while others are late, away or replaced", ()
     expect(a.commands).to.deep.equal(["old", "new"]);
   });
 
-  it("is one like any other once all have answered, even if it starts again before it has caught up", () => {
+  it("is treated like any other once all have responded, even if it restarts before it has caught up", () => {
     const cluster = clusterOf();
     const c = setBack(cluster, "c", () => write(cluster, "new"));
     cluster.loses = ({ kind, to }) => to === "c" && !kind.startsWith("witness");
@@ -288,7 +291,7 @@ describe("a disk that was set back, while others are late, away or replaced", ()
     expect(c.commands).to.deep.equal(["old", "new"]);
   });
 
-  it("is forgiven also by one that forgets again that it was asked", () => {
+  it("is also cleared by a node that later forgets the request", () => {
     const cluster = clusterOf();
     const b = cluster.node("b");
     const c = setBack(cluster, "c", () => restart(cluster, "c"));
@@ -303,7 +306,7 @@ describe("a disk that was set back, while others are late, away or replaced", ()
     expect(isAsking(c)).to.equal(false);
   });
 
-  it("is not forgiven before the term of all others is on it", () => {
+  it("is not cleared before it has stored the term of all others", () => {
     const cluster = clusterOf();
     const c = setBack(cluster, "c", () => {
       cluster.isolate("a");
@@ -324,7 +327,7 @@ describe("a disk that was set back, while others are late, away or replaced", ()
   });
 
   for (const elections of [1, 2, 3]) {
-    it(`stops, and is not refilled, when its node went on alone, while its cluster elected ${elections} leaders`, () => {
+    it(`stops, and is not resynced, if its node continued alone while its cluster elected ${elections} leaders`, () => {
       const cluster = clusterOf(["a"]);
       const { configuration } = cluster.node("a").disk;
       const a = setBack(cluster, "a", () => {
@@ -349,7 +352,7 @@ describe("a disk that was set back, while others are late, away or replaced", ()
 });
 
 describe("a member that starts", () => {
-  it("goes on with the log, although a snapshot is taken before it has said how far it is", () => {
+  it("continues from the log, even if a snapshot is taken before it has reported its position", () => {
     const cluster = clusterOf(ids, levelMax, { trailingEntries: 0 });
     const [a, c] = [cluster.node("a"), cluster.node("c")];
     a.snapshot();

@@ -1,6 +1,6 @@
 /**
  * @module
- * What the tests of disks that were set back do to a cluster, and what they expect of all its nodes.
+ * Helpers for the rollback tests: operations on a cluster, and expectations for all its nodes.
  */
 
 import { expect } from "chai";
@@ -9,7 +9,7 @@ import type { CoreCluster } from "../../../support/core-cluster.ts";
 import { type CoreDisk, type CoreNode, memberOf } from "../../../support/core-node.ts";
 import { copyOf } from "../../../support/witnesses.ts";
 
-/** Ends a node after `meanwhile`, and leaves it the disk that it had before. */
+/** Runs `meanwhile`, then stops the node and restores its earlier disk. */
 export function setBack(cluster: CoreCluster, id: string, meanwhile: () => void): CoreNode {
   const node = cluster.node(id);
   const copy = copyOf(node);
@@ -19,7 +19,7 @@ export function setBack(cluster: CoreCluster, id: string, meanwhile: () => void)
   return node;
 }
 
-/** Another process takes the node's id, on that directory. */
+/** Runs another process under the node's id, on the given disk. */
 export function runAs(node: CoreNode, incarnation: string, disk: CoreDisk): void {
   node.crash();
   node.options = { ...node.options, incarnation };
@@ -31,7 +31,7 @@ export function crashAll(cluster: CoreCluster): void {
   for (const node of cluster.nodes) node.crash();
 }
 
-/** The leader a makes a voter of a new node, which knows this configuration and remembers the others' disks. */
+/** Leader a adds a new voter, which knows this configuration and has peer records of the others. */
 export function addVoter(cluster: CoreCluster, id: string, configuration: Configuration): CoreNode {
   const node = cluster.add(id, configuration);
   node.options = { ...node.options, incarnation: id };

@@ -6,7 +6,7 @@ import { type CoreNode, memberOf } from "../../../support/core-node.ts";
 import { clusterOf, noticeTicks, restart, write } from "../../../support/witnesses.ts";
 import { addVoter, crashAll, setBack } from "./support.ts";
 
-/** The leader a, which has taken in b and remembers it. */
+/** Leader a, which has added b and has a peer record of it. */
 function grownCluster(): CoreCluster {
   const cluster = clusterOf(["a"]);
   addVoter(cluster, "b", cluster.node("a").disk.configuration);
@@ -14,7 +14,7 @@ function grownCluster(): CoreCluster {
   return cluster;
 }
 
-/** After a power cut: a has its log, and a state from before every change of members, which stands still. */
+/** After a power cut, a has its log, and a stalled state from before every membership change. */
 function restartWithOldState(cluster: CoreCluster): CoreNode {
   crashAll(cluster);
   const a = cluster.node("a");
@@ -23,14 +23,14 @@ function restartWithOldState(cluster: CoreCluster): CoreNode {
   return a;
 }
 
-/** The directories that the next record on disk tells of. */
+/** The incarnations in the next peer records that are written to disk. */
 function kept({ state }: CoreNode): readonly string[] | undefined {
   remember(state);
   return state.outbox.remember?.record.witnessed.map(({ incarnation }) => incarnation);
 }
 
-describe("what a node remembers of a member that its state does not name", () => {
-  it("tells that member that its disk was set back", () => {
+describe("the peer record of a member that the state does not list", () => {
+  it("tells that member that its disk was rolled back", () => {
     const cluster = grownCluster();
     const b = setBack(cluster, "b", () => {
       write(cluster, "new");
@@ -43,7 +43,7 @@ describe("what a node remembers of a member that its state does not name", () =>
     expect(b.state.inquiry?.setBack).to.deep.equal({ by: "a", reach: { term: 1, index: a.state.log.lastIndex } });
   });
 
-  it("stays while the log is searched, and while a change in it names the member", () => {
+  it("stays while the log is scanned, and while a change in the log names the member", () => {
     const cluster = grownCluster();
     const a = restartWithOldState(cluster);
     expect(kept(a)).to.deep.equal(["b"]);
@@ -52,7 +52,7 @@ describe("what a node remembers of a member that its state does not name", () =>
     expect(kept(a)).to.deep.equal(["b"]);
   });
 
-  it("does not give way to the directory that the member has replaced", () => {
+  it("is not overwritten by the incarnation that the member has replaced", () => {
     const cluster = clusterOf();
     cluster.node("c").crash();
     cluster.change("a", { steps: [{ kind: "remove", nodeId: "c" }], transition: "auto" });
@@ -68,7 +68,7 @@ describe("what a node remembers of a member that its state does not name", () =>
     expect(kept(a)).to.have.members(["b", "new c"]);
   });
 
-  it("goes when the member was removed", () => {
+  it("is dropped when the member is removed", () => {
     const cluster = grownCluster();
     cluster.change("a", { steps: [{ kind: "remove", nodeId: "b" }], transition: "auto" });
     cluster.settle();

@@ -62,7 +62,7 @@ describe("the owner of a lease", () => {
   });
 
   for (const token of ["narrow", "wide"] as const) {
-    it(`shares the lease with a ${token} token that overlaps, also after the creator was revoked`, async () => {
+    it(`shares the lease with a ${token} token that overlaps, even after the creator was revoked`, async () => {
       const lease = await grant("a");
       revokeToken(node, "a");
       expect((await send(token, "POST", `/lease/${lease}/keepalive`)).status).to.equal(200);
@@ -91,7 +91,7 @@ describe("the owner of a lease", () => {
     expect(await attach("b", "b/1", await grant("admin"))).to.equal(204);
   });
 
-  it("is not recorded below level 5", async () => {
+  it("is not recorded below cluster version 5", async () => {
     node.view.level = 4;
     const lease = await grant("a");
     node.view.level = 5;

@@ -1,6 +1,7 @@
 /**
  * @module
- * Ways around a check that other stores had: each is closed at both judgements, when a request comes and when it is applied.
+ * Authorization bypasses that other stores have had. Each is blocked at both checks: when a request arrives, and when
+ * it is applied.
  */
 
 import { expect } from "chai";
@@ -11,7 +12,7 @@ import { FakeNode } from "../../../support/server/fake-node.ts";
 import { giveToken, revokeToken } from "../../../support/server/tokens.ts";
 import { untilTrue } from "../../../support/until.ts";
 
-describe("side doors", () => {
+describe("authorization bypasses", () => {
   let node: FakeNode;
   let admin: Ask;
   let mine: Ask;
@@ -36,7 +37,7 @@ describe("side doors", () => {
     return ask(node.port, method, target, { ...extra, headers: { ...extra.headers, ...sender.headers } });
   }
 
-  it("a refusal says which right is missing", async () => {
+  it("an error names the missing permission", async () => {
     const writer = giveToken(node, "writer", { write: ["a/"] });
     const body = JSON.stringify({ then: [{ put: { key: "b/1", value: "v" } }, { get: { key: "b/1" } }] });
     const details = await Promise.all([
@@ -59,7 +60,7 @@ describe("side doors", () => {
     return JSON.parse(String((await send(sender, "POST", "/lease", { body: '{"ttl":"1h"}' })).body)).id;
   }
 
-  it("a lease that holds others' keys is not ended, kept alive, given keys or shown", async () => {
+  it("a lease that holds other tokens' keys cannot be revoked, renewed, attached to or read", async () => {
     const lease = await leaseOf(other);
     expect((await send(other, "PUT", `/key/b/1?lease=${lease}`, { body: "v" })).status).to.equal(204);
     const attach = JSON.stringify({ then: [{ txn: { then: [{ put: { key: "a/1", value: "v", lease } }] } }] });
@@ -76,17 +77,17 @@ describe("side doors", () => {
     expect((await send(other, "DELETE", `/lease/${lease}`)).status).to.equal(204);
   });
 
-  it("an Idempotency-Key of one token gives nothing of its answer to another", async () => {
+  it("one token's Idempotency-Key does not reveal its response to another token", async () => {
     const headers = { "idempotency-key": "k" };
     const body = JSON.stringify({ then: [{ put: { key: "a/1", value: "v" } }] });
     expect((await send(mine, "POST", "/txn", { headers, body })).status).to.equal(200);
     expect((await send(other, "POST", "/txn", { headers, body })).status).to.equal(403);
-    // The same key is another one of its own.
+    // Each token has its own namespace of idempotency keys.
     const own = await send(other, "PUT", "/key/b/1", { headers, body: "v" });
     expect(own.status).to.equal(204);
   });
 
-  it("a repeat is answered as the first time, also when its token has lost the right meanwhile", async () => {
+  it("a retry gets the first response, even if its token has since lost the permission", async () => {
     const lease = await leaseOf(mine);
     const first: Ask = { headers: { "idempotency-key": "k" }, body: "v" };
     expect((await send(mine, "PUT", `/key/a/1?lease=${lease}`, first)).status).to.equal(204);
@@ -96,7 +97,7 @@ describe("side doors", () => {
     expect([repeated.status, repeated.headers.etag]).to.deep.equal([204, '"1"']);
   });
 
-  it("a number in another's session is another request", async () => {
+  it("a sequence number in another token's session is a separate request", async () => {
     const opened = await send(mine, "POST", "/session", { headers: { "balsa-session": "new" } });
     const headers = { "balsa-session": `${JSON.parse(String(opened.body)).id}; number=1; awaited=1` };
     const body = JSON.stringify({ then: [{ put: { key: "a/1", value: "v" } }] });
@@ -105,7 +106,7 @@ describe("side doors", () => {
     expect(problemOf(repeated).code).to.equal("IDEMPOTENCY_MISMATCH");
   });
 
-  it("a cursor of another's listing leads nowhere", async () => {
+  it("a cursor from another token's listing grants no access", async () => {
     for (const key of ["b/1", "b/2"]) await send(other, "PUT", `/key/${key}`, { body: "v" });
     const page = await send(other, "GET", "/keys?prefix=b/&limit=1");
     const { cursor } = JSON.parse(String(page.body));
@@ -113,7 +114,7 @@ describe("side doors", () => {
     expect((await send(other, "GET", `/keys?cursor=${cursor}`)).status).to.equal(200);
   });
 
-  it("?redirect is judged before it leads anywhere", async () => {
+  it("?redirect is authorized before it redirects", async () => {
     node.leaderId = "n2";
     node.tellLeadership();
     expect((await send(mine, "PUT", "/key/b/1?redirect", { body: "v" })).status).to.equal(403);
@@ -121,7 +122,7 @@ describe("side doors", () => {
     expect((await send(mine, "GET", "/key/a/1?redirect")).status).to.equal(307);
   });
 
-  it("a write whose token is revoked on its way is not applied", async () => {
+  it("a write whose token is revoked in flight is not applied", async () => {
     const held: Propose[] = [];
     node.onMessage = (message) => message.kind === "propose" && held.push(message) > 0;
     const writing = send(mine, "PUT", "/key/a/1", { body: "v" });
@@ -133,7 +134,7 @@ describe("side doors", () => {
     expect((await send(admin, "GET", "/key/a/1")).status).to.equal(404);
   });
 
-  it("a read whose token is revoked while it waits is not answered", async () => {
+  it("a read whose token is revoked while it waits is not served", async () => {
     const held: number[] = [];
     node.onMessage = (message) => message.kind === "readIndex" && held.push(message.readId) > 0;
     const reading = send(mine, "GET", "/key/a/1");
@@ -148,7 +149,7 @@ describe("side doors", () => {
     expect([(await reading).status, (await listing).status]).to.deep.equal([401, 401]);
   });
 
-  it("members are not changed by a token that was revoked while this node could not hear of it", async () => {
+  it("a token that was revoked while this node was cut off cannot change members", async () => {
     const held: number[] = [];
     node.onMessage = (message) => message.kind === "readIndex" && held.push(message.readId) > 0;
     const tried = [
@@ -167,7 +168,7 @@ describe("side doors", () => {
     expect(asked).not.to.include("proposeConfiguration").and.not.to.include("transferLeadership");
   });
 
-  it("a watch ends when its token is revoked, or over", async () => {
+  it("a watch ends when its token is revoked or expires", async () => {
     const brief = giveToken(node, "brief", { read: ["a/"] }, Date.now() + 1_500);
     for (const [sender, end] of [
       [mine, () => revokeToken(node, "mine")],
@@ -183,7 +184,7 @@ describe("side doors", () => {
     }
   });
 
-  it("a node that has heard no leader for a second answers no stale read by token", async () => {
+  it("a node without leader contact for a second serves no stale read with a token", async () => {
     const targets = ["/key/a/1?level=stale", "/keys?prefix=a/&level=stale", "/watch?prefix=a/&since=0"];
     for (const target of targets) expect((await send(mine, "HEAD", target)).status, target).to.be.oneOf([200, 404]);
     node.hearLeader(1_001);

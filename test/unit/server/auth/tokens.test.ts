@@ -37,7 +37,7 @@ describe("http: tokens", () => {
     return ask(node.port, "POST", "/token", { ...sender, body: JSON.stringify(body) });
   }
 
-  it("are made, said once, listed without their secret, and revoked", async () => {
+  it("are created, shown once, listed without their secret, and revoked", async () => {
     const made = await create({ name: "ci", read: ["config/"], write: ["jobs/"], ttl: "90d" });
     expect([made.status, made.headers.location, made.headers["cache-control"]]).to.deep.equal([
       201,
@@ -72,7 +72,7 @@ describe("http: tokens", () => {
     expect(refused.headers["www-authenticate"]).to.equal('Bearer realm="balsa"');
   });
 
-  it("are in no log line, and a change of them is one that says who, what, from where, and what came of it", async () => {
+  it("are in no log line, and each change is logged with its caller, action, address and result", async () => {
     const admin = giveToken(node, "root", { admin: true });
     const made = await create({ name: "ci", admin: true }, admin);
     const secret = String(bodyOf(made)["token"]);
@@ -88,7 +88,7 @@ describe("http: tokens", () => {
     expect(said).not.to.include(hash.slice(0, 12));
   });
 
-  it("are in no log line and no error, also where somebody takes the secret for the name", async () => {
+  it("are in no log line and no error, even when the secret is given as the name", async () => {
     const secret = String(bodyOf(await create({ name: "ci", admin: true }))["token"]);
     const revoked = await ask(node.port, "DELETE", `/token/${secret}`);
     const named = await create({ name: secret });
@@ -99,7 +99,7 @@ describe("http: tokens", () => {
     expect(said).not.to.include(secret);
   });
 
-  it("that are over give their names and, after a day, their room to new ones", async () => {
+  it("that have expired free their names and, after a day, their capacity", async () => {
     const now = Date.now();
     giveToken(node, "night", { read: ["a/"] }, now - 1_000);
     giveToken(node, "old", { read: ["a/"] }, now - 25 * 3_600_000);
@@ -111,7 +111,7 @@ describe("http: tokens", () => {
     expect(list.map(({ name }) => name)).to.deep.equal(["night", "recent", "valid"]);
   });
 
-  it("that were made at another node a moment ago are known here when they are used", async () => {
+  it("that were just created on another node are known here on first use", async () => {
     const [secret, held] = [{ headers: { authorization: "Bearer secret-new" } }, [] as number[]];
     node.onMessage = (message) => message.kind === "readIndex" && held.push(message.readId) > 0;
     const writing = ask(node.port, "PUT", "/key/a/1", { ...secret, body: "v" });
@@ -142,7 +142,7 @@ describe("http: tokens", () => {
     { name: "a", rights: [] },
     { name: "a", read: [1] },
   ]) {
-    it(`are refused with the body ${JSON.stringify(body)}`, async () => {
+    it(`are rejected with the body ${JSON.stringify(body)}`, async () => {
       expect(problemOf(await create(body))).to.include({ status: 400, code: "BAD_REQUEST" });
     });
   }
@@ -170,12 +170,12 @@ describe("http: tokens", () => {
 });
 
 describe("http: a cluster that has just been restored with its tokens", () => {
-  it("takes writes by token once every member can read them", async () => {
+  it("accepts writes with a token once every member supports them", async () => {
     const node = await FakeNode.start({ tokens: "required" });
     try {
       const writer = giveToken(node, "writer", { write: ["a/"] });
       const early = ask(node.port, "PUT", "/key/a/1", { ...writer, body: "v" });
-      // Answered after the write has come to wait.
+      // This completes after the write has started to wait.
       await ask(node.port, "PUT", "/key/b/1", { ...writer, body: "v" });
       expect(node.asked.filter(({ kind }) => kind === "propose")).to.deep.equal([]);
       level(node);
@@ -188,7 +188,7 @@ describe("http: a cluster that has just been restored with its tokens", () => {
 });
 
 describe("http: a node that requires tokens", () => {
-  it("ends when there is none, and starts when those that may make others are over", async () => {
+  it("stops when there is no token, and starts when all admin tokens have expired", async () => {
     const node = await FakeNode.start({ tokens: "required" }, level);
     try {
       node.hearLeader();
@@ -206,7 +206,7 @@ describe("http: a node that requires tokens", () => {
 });
 
 describe("http: without tokens turned on", () => {
-  it("what Authorization says does not matter", async () => {
+  it("Authorization is ignored", async () => {
     const node = await FakeNode.start({}, level);
     try {
       expect((await ask(node.port, "PUT", "/key/a", { ...bearer("anything"), body: "v" })).status).to.equal(204);

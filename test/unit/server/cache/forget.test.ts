@@ -1,6 +1,6 @@
 /**
  * @module
- * Keys that are forgotten while other nodes load them, end, or stay away for long.
+ * Invalidating keys while other nodes load them, stop, or stay unreachable.
  */
 
 import { expect } from "chai";
@@ -9,7 +9,7 @@ import { problemOf } from "../../../support/server/client.ts";
 import { until } from "../../../support/until.ts";
 import { CacheCluster, type CacheNode, Documents } from "./support.ts";
 
-describe("http: cached keys that are forgotten", () => {
+describe("http: invalidated cache keys", () => {
   let cluster: CacheCluster;
   let node: CacheNode;
   let value: string;
@@ -24,7 +24,7 @@ describe("http: cached keys that are forgotten", () => {
 
   afterEach(() => cluster.close());
 
-  it("are not kept by a node that asks their owner before that one has heard", async () => {
+  it("are not cached by a node that loads from an owner that has not seen the invalidation", async () => {
     const askTwice = async (): Promise<void> => {
       for (let time = 0; time < 2; time++) expect(await node.text(`g/${key}`)).to.equal("old");
     };
@@ -41,13 +41,13 @@ describe("http: cached keys that are forgotten", () => {
     expect(await node.text(`g/${key}`)).to.equal("new");
   });
 
-  it("need no word of a member that ended while it answered", async () => {
+  it("need no confirmation from a member that stopped while responding", async () => {
     const ending = await cluster.addPlayed("n2", () => ending.end());
     expect(await node.text(`g/${cluster.keyOf("n2")}`)).to.equal("old");
     await until("the key is forgotten", async () => ((await node.forget("g/a")).status === 204 ? true : undefined));
   });
 
-  it("may be all keys of a group, for a member that missed too many", async () => {
+  it("become all keys of a group, for a member that missed too many", async () => {
     for (const key of ["a", "b"]) await node.get(`g/${key}`);
     const ask = { "balsa-cache-peer": "n2", "balsa-cache-whole-group": "1" };
     expect((await node.forget("g/a", ask)).status).to.equal(204);
@@ -64,7 +64,7 @@ describe("http: a cache group that has changed", () => {
 
   afterEach(() => cluster.close());
 
-  it("gives nothing of its old source, although the owner of a key hears of it later", async () => {
+  it("serves nothing from its old source, even if a key's owner sees the change later", async () => {
     const { url: origin } = await cluster.addOrigin(({ url }, response) => response.end(url));
     const late = new Documents();
     const [first, second] = [
@@ -76,7 +76,7 @@ describe("http: a cache group that has changed", () => {
       const settings = { source: { origin: { url: `${origin}${folder}/` } } };
       cluster.documents.put("g", settings);
       const asked = first.text(`g/${key}`);
-      // Time for the owner to get the request before it has the group.
+      // Lets the owner receive the request before it has the group.
       await first.text(`g/${cluster.keyOf("n1")}`);
       late.put("g", settings);
       expect(await asked).to.equal(`/${folder}/${key}`);
@@ -85,7 +85,7 @@ describe("http: a cache group that has changed", () => {
     expect((await second.counts("g")).loads).to.be.at.least(2);
   });
 
-  it("is loaded by the asking node when the owner does not hear of it in time", async () => {
+  it("is loaded by the requesting node when the owner does not see the change in time", async () => {
     const { url: origin } = await cluster.addOrigin(({ url }, response) => response.end(url));
     const first = await cluster.addNode({ cacheOrigins: [origin] });
     await cluster.addNode({ cacheOrigins: [origin] }, new Documents());

@@ -1,6 +1,6 @@
 /**
  * @module
- * Cache groups as they are made, shown, changed and ended.
+ * Creating, reading, updating and deleting cache groups.
  */
 
 import { expect } from "chai";
@@ -30,7 +30,7 @@ describe("http: /cache", () => {
     expect(node.failures).to.deep.equal([]);
   });
 
-  it("makes a group, changes it and ends it, and each is known at once", async () => {
+  it("creates, updates and deletes a group, each with immediate effect", async () => {
     const source = { store: { prefix: "p/" } };
     const made = await put("g", { source });
     expect([made.status, made.headers.location]).to.deep.equal([201, "/cache/g"]);
@@ -52,14 +52,14 @@ describe("http: /cache", () => {
     expect(await json("/cache/b")).to.deep.include({ source: { store: { prefixBase64: "/w==" } } });
   });
 
-  it("knows no group that was not made", async () => {
+  it("reports a group that does not exist", async () => {
     for (const method of ["GET", "DELETE"]) {
       const problem = problemOf(await ask(node.port, method, "/cache/g"));
       expect([problem.status, problem.code, problem.detail]).to.deep.equal([404, "NO_SUCH_GROUP", "no such group: g"]);
     }
   });
 
-  it("takes only origins that the node allows, in whatever form", async () => {
+  it("accepts only origins that the node allows, in any spelling", async () => {
     const statusOf = async (url: string): Promise<number> => (await put("g", { source: { origin: { url } } })).status;
     expect(await statusOf("http://127.0.0.1:9/files/")).to.equal(201);
     expect(await statusOf("HTTP://127.0.0.1:9/other/../files/sub/")).to.equal(204);
@@ -76,7 +76,7 @@ describe("http: /cache", () => {
       expect(await statusOf(url), url).to.equal(400);
   });
 
-  it("refuses settings that mean nothing, and says which", async () => {
+  it("rejects invalid settings, and names them", async () => {
     const source = { store: { prefix: "" } };
     for (const [body, said] of [
       ["", "JSON"],
@@ -99,7 +99,7 @@ describe("http: /cache", () => {
     }
   });
 
-  it("takes names that are one segment of a path", async () => {
+  it("accepts names that are one path segment", async () => {
     const source = { store: { prefix: "" } };
     expect((await put("n%C3%B6", { source })).status).to.equal(201);
     expect(await json("/cache/n%C3%B6")).to.include({ name: "nö" });
@@ -107,13 +107,13 @@ describe("http: /cache", () => {
       expect((await put(name, { source })).status, name).to.equal(400);
   });
 
-  it("leaves groups of the program to the program", async () => {
+  it("does not change groups that the embedding program defines", async () => {
     expect(await json("/cache/own")).to.deep.include({ bytesMax: 1_000, source: { function: {} } });
     expect((await put("own", { source: { store: { prefix: "" } } })).status).to.equal(400);
     expect((await ask(node.port, "DELETE", "/cache/own")).status).to.equal(400);
   });
 
-  it("names the methods that it takes", async () => {
+  it("lists the allowed methods", async () => {
     for (const [path, allowed] of [
       ["/cache", "GET, HEAD"],
       ["/cache/g", "GET, HEAD, PUT, DELETE"],
@@ -124,17 +124,17 @@ describe("http: /cache", () => {
     }
   });
 
-  it("says why there are no groups while older nodes are members", async () => {
+  it("explains why groups are unavailable while older nodes are members", async () => {
     node.configuration = { ...node.configuration, level: operationLevels.setting - 1 };
     node.tellLeadership();
     const problem = problemOf(await put("g", { source: { store: { prefix: "" } } }));
     expect([problem.status, problem.detail]).to.deep.equal([
       404,
-      "tokens and cache groups need level 4 on all members, and the cluster is at level 3",
+      "tokens and cache groups need cluster version 4 on all members, and the cluster is at version 3",
     ]);
   });
 
-  it("accepts followCacheControl and passContentType from level 5 on", async () => {
+  it("accepts followCacheControl and passContentType from cluster version 5 on", async () => {
     const source = { origin: { url: "http://127.0.0.1:9/files/" } };
     expect((await put("g", { source, followCacheControl: false, passContentType: false })).status).to.equal(201);
     expect((await put("g", { source: { store: { prefix: '"passContentType":true' } } })).status).to.equal(204);
@@ -143,7 +143,7 @@ describe("http: /cache", () => {
       put("g", { source, passContentType: true }),
     ]);
     for (const reply of replies)
-      expect(problemOf(reply).detail).to.match(/passContentType need level 5 on all members/);
+      expect(problemOf(reply).detail).to.match(/passContentType need cluster version 5 on all members/);
     node.configuration = { ...node.configuration, level: groupOptionsLevel };
     node.tellLeadership();
     const options = { followCacheControl: true, passContentType: true };

@@ -1,6 +1,6 @@
 /**
  * @module
- * Calls to other servers, where few connections may be open.
+ * Calls to other servers under a low connection limit.
  */
 
 import { once } from "node:events";
@@ -34,7 +34,7 @@ describe("calls to other servers", () => {
   }
 
   for (const connectionsMax of [1, 2, 17, 40]) {
-    it(`leave room for each of 17 servers with ${connectionsMax} connections`, async () => {
+    it(`leave capacity for each of 17 servers with ${connectionsMax} connections`, async () => {
       caller = new HttpCaller(connectionsMax);
       for (const server of servers) {
         const answers = await Promise.all([ask(server), ask(server), ask(server)]);
@@ -43,7 +43,7 @@ describe("calls to other servers", () => {
     });
   }
 
-  it("use a connection again, also when the other side has just closed it", async () => {
+  it("reuse a connection, even if the server has just closed it", async () => {
     caller = new HttpCaller(100);
     const [server = expect.fail()] = servers;
     let connections = 0;
@@ -54,7 +54,7 @@ describe("calls to other servers", () => {
     expect((await ask(server)).status).to.equal(200);
   });
 
-  it("say that nobody listens", async () => {
+  it("report a refused connection", async () => {
     caller = new HttpCaller(1);
     const [server = expect.fail()] = servers;
     const { port } = server.address() as AddressInfo;
@@ -62,6 +62,6 @@ describe("calls to other servers", () => {
     await once(server, "close");
     const call = { protocol: "http:", hostname: "127.0.0.1", port, method: "GET", path: "/", headers: {} } as const;
     const failure = await caller.call({ ...call, timeoutMs: 500, bodyBytesMax: 1 }).catch((cause: unknown) => cause);
-    expect(failure).to.be.instanceOf(CallError).and.to.include({ why: "refused" });
+    expect(failure).to.be.instanceOf(CallError).and.to.include({ reason: "refused" });
   });
 });

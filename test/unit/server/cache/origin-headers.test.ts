@@ -28,7 +28,7 @@ describe("http: the responses of a cache group's origin", () => {
   let other: CacheNode;
   let path: string;
 
-  /** Makes the group. Without a body, the origin's values count up from 1. */
+  /** Creates the group. Without a body, the origin's values count up from 1. */
   function serve(options: object, headers: OutgoingHttpHeaders, body?: Uint8Array | string, status = 200): void {
     cluster.documents.put("g", { ...options, source: { origin: { url: origin.url } } });
     let loads = 0;
@@ -132,7 +132,7 @@ describe("http: the responses of a cache group's origin", () => {
   describe("with followCacheControl", () => {
     const follow = { followCacheControl: true };
 
-    it("are kept nowhere if they forbid it", async () => {
+    it("are not cached anywhere if they forbid it", async () => {
       for (const [directive, sent] of [
         ["no-store", "no-store"],
         ["private, max-age=60", "no-store"],
@@ -162,7 +162,7 @@ describe("http: the responses of a cache group's origin", () => {
       expect(await texts(other, owner)).to.equal("2 2");
     });
 
-    it("are kept no longer than ttl, which also applies if they state no lifetime", async () => {
+    it("are cached no longer than ttl, which also applies if they state no lifetime", async () => {
       const clock = fakeClock();
       for (const headers of [{ "cache-control": "max-age=60" }, {}]) {
         serve({ ...follow, ttl: "2s" }, headers);

@@ -31,7 +31,7 @@ describe("http: a cache group over an origin", () => {
 
   afterEach(() => cluster.close());
 
-  it("gives the value, once loaded from memory", async () => {
+  it("serves the value, from memory after the first load", async () => {
     const { status, headers, body } = await node.get("g/a/b");
     expect([status, headers["content-type"], body.toString()]).to.deep.equal([
       200,
@@ -43,7 +43,7 @@ describe("http: a cache group over an origin", () => {
     expect(await node.counts("g")).to.include({ hits: 1, misses: 1, loads: 1, entries: 1, bytes: 3 + 19 });
   });
 
-  it("answers HEAD without the value", async () => {
+  it("responds to HEAD without the value", async () => {
     const { status, headers, body } = await ask(node.port, "HEAD", "/_geecache/g/a");
     expect([status, headers["content-length"], body.length]).to.deep.equal([200, "17", 0]);
   });
@@ -54,13 +54,13 @@ describe("http: a cache group over an origin", () => {
   });
 
   for (const key of ["..", ".", "a/../b", "%2e%2e/secret", "a/%2E", "./a"]) {
-    it(`never asks for ${key}`, async () => {
+    it(`never requests ${key}`, async () => {
       expect(problemOf(await node.get(`g/${key}`)).code).to.equal("KEY_NOT_FOUND");
       expect(origin.asked).to.deep.equal([]);
     });
   }
 
-  it("remembers for a short time that there is no such key", async () => {
+  it("briefly caches that a key does not exist", async () => {
     origin.answer = (_, response) => response.writeHead(404).end("no");
     const reply = await node.get("g/a");
     expect([reply.status, problemOf(reply).code]).to.deep.equal([404, "KEY_NOT_FOUND"]);
@@ -69,7 +69,7 @@ describe("http: a cache group over an origin", () => {
   });
 
   for (const status of [301, 302, 307, 401, 500, 503]) {
-    it(`takes ${status} for a failure of the source, and follows nothing`, async () => {
+    it(`treats ${status} as a source failure, and follows no redirect`, async () => {
       origin.answer = (_, response) =>
         response.writeHead(status, { location: `${origin.url}files/other` }).end("elsewhere");
       const problem = problemOf(await node.get("g/a"));
@@ -78,14 +78,14 @@ describe("http: a cache group over an origin", () => {
     });
   }
 
-  it("gives an origin no more than the group's time", async () => {
+  it("limits an origin to the group's timeout", async () => {
     cluster.documents.put("g", { source, timeout: "200ms" });
     origin.hold();
     const problem = problemOf(await node.get("g/a"));
     expect([problem.status, problem.code]).to.deep.equal([504, "TIMEOUT"]);
   });
 
-  it("gives an origin that trickles no more time either", async () => {
+  it("applies the same timeout to an origin that trickles its response", async () => {
     cluster.documents.put("g", { source, timeout: "200ms" });
     const clock = fakeClock();
     const held = origin.hold();
@@ -104,7 +104,7 @@ describe("http: a cache group over an origin", () => {
     expect(problemOf(await reply).code).to.equal("TIMEOUT");
   });
 
-  it("refuses an answer that is larger than a value may be, announced or not", async () => {
+  it("rejects a response above the value size limit, with or without Content-Length", async () => {
     const large = Buffer.alloc(manualOptions.valueBytesMax + 1);
     origin.answer = (_, response) => response.end(large);
     expect(problemOf(await node.get("g/a")).code).to.equal("SOURCE_FAILED");
@@ -113,36 +113,36 @@ describe("http: a cache group over an origin", () => {
       response.end("x");
     };
     const { code, detail } = problemOf(await node.get("g/b"));
-    expect([code, detail]).to.deep.equal(["SOURCE_FAILED", "the origin's answer is larger than a value may be"]);
+    expect([code, detail]).to.deep.equal(["SOURCE_FAILED", "the origin's response is larger than a value may be"]);
   });
 
-  it("refuses an answer that changes to another protocol", async () => {
+  it("rejects a response that switches protocols", async () => {
     origin.answer = ({ socket }) =>
       socket.end("HTTP/1.1 101 Switching Protocols\r\nConnection: upgrade\r\nUpgrade: x\r\n\r\n");
     expect(problemOf(await node.get("g/a")).code).to.equal("SOURCE_FAILED");
   });
 
-  it("refuses an answer that breaks off", async () => {
+  it("rejects a truncated response", async () => {
     origin.answer = (request, response) => {
       response.writeHead(200, { "content-length": 10 }).write("half", () => request.socket.destroy());
     };
     expect(problemOf(await node.get("g/a")).code).to.equal("SOURCE_FAILED");
   });
 
-  it("asks only what the node allows", async () => {
+  it("requests only origins that the node allows", async () => {
     cluster.documents.put("g", { source: { origin: { url: `${origin.url}other/` } } });
     const problem = problemOf(await node.get("g/a"));
     expect([problem.status, problem.code]).to.deep.equal([403, "FORBIDDEN"]);
     expect(origin.asked).to.deep.equal([]);
   });
 
-  it("serves a value above the bound, and keeps it not", async () => {
+  it("serves a value above the size limit without caching it", async () => {
     cluster.documents.put("g", { bytesMax: 10, source });
     expect(await node.text("g/a")).to.equal("value of /files/a");
     expect(await node.counts("g")).to.include({ entries: 0, bytes: 0, evictions: 0 });
   });
 
-  it("loads a missing key once for all who ask at the same time", async () => {
+  it("loads an uncached key once for all concurrent requests", async () => {
     const held = origin.hold();
     const replies = Array.from({ length: 50 }, () => node.text("g/a"));
     while ((await node.counts("g")).misses < 50) expect(origin.asked.length).to.be.below(2);
@@ -151,7 +151,7 @@ describe("http: a cache group over an origin", () => {
     expect(await node.counts("g")).to.include({ hits: 0, misses: 50, loads: 1, deduplicatedLoads: 49 });
   });
 
-  it("lets a caller go when its own time is over", async () => {
+  it("ends a request at its own timeout", async () => {
     const held = origin.hold();
     const patient = node.text("g/a");
     expect(problemOf(await node.get("g/a", { "balsa-timeout": "20ms" })).code).to.equal("TIMEOUT");
@@ -159,14 +159,14 @@ describe("http: a cache group over an origin", () => {
     expect(await patient).to.equal("late");
   });
 
-  it("loads anew what was forgotten", async () => {
+  it("reloads an invalidated key", async () => {
     await node.get("g/a");
     expect((await node.forget("g/a")).status).to.equal(204);
     await node.get("g/a");
     expect(origin.asked).to.have.length(2);
   });
 
-  it("begins empty when the group changes, counts on, and is gone when it ends", async () => {
+  it("is emptied when the group changes, keeps its counters, and is removed with the group", async () => {
     await node.get("g/a");
     cluster.documents.put("g", { ttl: "1m", source });
     expect(await node.counts("g")).to.include({ loads: 1, entries: 0, ttl: "1m" });

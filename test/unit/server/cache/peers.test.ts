@@ -1,6 +1,6 @@
 /**
  * @module
- * Cache groups at several nodes: owners, copies, members that do not answer, and keys that all forget.
+ * Cache groups on several nodes: owners, hot copies, unresponsive members, and cluster-wide invalidation.
  */
 
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
@@ -19,7 +19,7 @@ import { until, untilTrue } from "../../../support/until.ts";
 import type { PlayedServer } from "./played-server.ts";
 import { CacheCluster, type CacheNode } from "./support.ts";
 
-/** Counts the signs of life that requests of this process hear, from when it is made. */
+/** Counts the keep-alives that this process's requests receive, from construction on. */
 class SignsOfLife implements Disposable {
   #heard = 0;
 
@@ -27,7 +27,7 @@ class SignsOfLife implements Disposable {
     subscribe("http.client.request.start", this.#onStart);
   }
 
-  /** Moves the clock in steps. After each, it waits until a sign was heard. */
+  /** Advances the clock in steps, and waits for a keep-alive after each. */
   async pass(clock: FakeClock, ms: number): Promise<void> {
     const stepMs = silenceMs / 2;
     for (let passedMs = 0; passedMs < ms; passedMs += stepMs) {
@@ -68,7 +68,7 @@ describe("http: cache groups of several nodes", () => {
     return Array.from({ length: 100 }, (_, at) => `k${at}`).filter((key) => ownerOf(key, cluster.members)?.id === id);
   }
 
-  it("lets the owner load, and holds a key that is asked for again", async () => {
+  it("lets the owner load, and caches a key that is requested again", async () => {
     const key = cluster.keyOf("n2");
     for (let time = 0; time < 4; time++) expect(await first.text(`g/${key}`)).to.equal(`value of /${key}`);
     expect(origin.asked).to.have.length(1);
@@ -76,16 +76,16 @@ describe("http: cache groups of several nodes", () => {
     expect(await second.counts("g")).to.include({ hits: 0, misses: 0, loads: 1, entries: 1 });
   });
 
-  it("shares what the owner's source fails with, and does not ask it again", async () => {
+  it("passes on the error of the owner's source, without querying the source again", async () => {
     origin.answer = (_, response) => response.writeHead(500).end();
     const problem = problemOf(await first.get(`g/${cluster.keyOf("n2")}`));
-    expect([problem.code, problem.detail]).to.deep.equal(["SOURCE_FAILED", "the origin answered 500"]);
+    expect([problem.code, problem.detail]).to.deep.equal(["SOURCE_FAILED", "the origin responded with 500"]);
     origin.answer = (_, response) => response.writeHead(404).end();
     expect((await first.get(`g/${cluster.keyOf("n2")}`)).status).to.equal(404);
     expect(origin.asked).to.have.length(2);
   });
 
-  it("waits for an owner whose source is slow, as long as it shows that it lives", async () => {
+  it("waits for an owner with a slow source as long as it sends keep-alives", async () => {
     const key = cluster.keyOf("n2");
     const clock = fakeClock();
     using signs = new SignsOfLife();
@@ -99,14 +99,14 @@ describe("http: cache groups of several nodes", () => {
     expect(await first.counts("g")).to.include({ loads: 0, peerErrors: 0 });
   });
 
-  it("never hands on what another node asks", async () => {
+  it("never forwards another node's request", async () => {
     const key = cluster.keyOf("n2");
     expect((await first.get(`g/${key}`, { "balsa-cache-peer": "n2" })).status).to.equal(200);
     expect(await first.counts("g")).to.include({ loads: 1, peerLoads: 0, hits: 0, misses: 0 });
     expect(await second.counts("g")).to.include({ loads: 0 });
   });
 
-  it("does not wait in a circle when two nodes take each other for the owner", async () => {
+  it("does not deadlock when two nodes each consider the other the owner", async () => {
     const key = cluster.keyOf("n2");
     second.backend.members = () => cluster.members.filter(({ id }) => id === "n1");
     expect(await Promise.all([first.text(`g/${key}`), second.text(`g/${key}`)])).to.deep.equal([
@@ -115,7 +115,7 @@ describe("http: cache groups of several nodes", () => {
     ]);
   });
 
-  it("passes over an owner that is frozen, and asks it no more", async () => {
+  it("skips a frozen owner, and sends it no more requests", async () => {
     const frozen = await cluster.addFrozen("n3");
     const key = cluster.keyOf("n3");
     const clock = fakeClock();
@@ -132,14 +132,14 @@ describe("http: cache groups of several nodes", () => {
     expect(frozen.asked.filter((path) => path !== "/livez")).to.deep.equal([`/_geecache/g/${key}`]);
   });
 
-  it("passes over an owner that has ended, at once", async () => {
+  it("skips a stopped owner at once", async () => {
     const key = cluster.keyOf("n2");
     await second.server.stop(100);
     expect(await first.text(`g/${key}`)).to.equal(`value of /${key}`);
     expect(await first.counts("g")).to.include({ loads: 1, peerErrors: 1 });
   });
 
-  it("forgets a key everywhere", async () => {
+  it("invalidates a key on all nodes", async () => {
     const key = cluster.keyOf("n2");
     for (let time = 0; time < 3; time++) await first.get(`g/${key}`);
     origin.answer = (_, response) => response.end("new");
@@ -148,19 +148,19 @@ describe("http: cache groups of several nodes", () => {
     expect(await second.text(`g/${key}`)).to.equal("new");
   });
 
-  it("forgets although a member has ended", async () => {
+  it("invalidates a key although a member has stopped", async () => {
     await second.server.stop(100);
     expect((await first.forget("g/a")).status).to.equal(204);
   });
 
-  it("names who may still have a key", async () => {
+  it("names the members that may still cache a key", async () => {
     await cluster.addFrozen("n3");
     const problem = problemOf(await first.forget("g/a"));
     expect([problem.status, problem.code]).to.deep.equal([504, "TIMEOUT"]);
     expect(problem.detail).to.match(/^n3 /);
   });
 
-  it("tells a member that was away what it missed, before it asks it for anything", async () => {
+  it("sends missed invalidations to a returning member before any other request", async () => {
     const away = await cluster.addFrozen("n3");
     const key = cluster.keyOf("n3");
     for (const each of [key, "other"]) expect((await first.forget(`g/${each}`)).status).to.equal(504);
@@ -174,7 +174,7 @@ describe("http: cache groups of several nodes", () => {
     expect(heard.slice(0, 3)).to.deep.equal(["GET /livez", `DELETE /_geecache/g/${key}`, "DELETE /_geecache/g/other"]);
   });
 
-  it("lets many slow loads wait for a connection, and does not take their owner for dead", async () => {
+  it("queues many slow loads for a connection, without treating their owner as dead", async () => {
     const third = await cluster.addNode({ cacheOrigins: [origin.url], cacheConnectionsMax: 2 });
     const owned = keysOf("n1").slice(0, 6);
     const clock = fakeClock();
@@ -182,7 +182,7 @@ describe("http: cache groups of several nodes", () => {
     const held = origin.hold();
     const texts = Promise.all(owned.map((key) => third.text(`g/${key}`)));
     await until("six reads", async () => ((await third.counts("g")).misses === 6 ? true : undefined));
-    // One connection is for members. The last read waits for it much longer than an owner may be silent.
+    // One connection is for members. The last read waits for it much longer than the owner's silence timeout.
     for (let loads = 1; loads <= owned.length; loads++) {
       await untilTrue(`${loads} loads`, () => held.length >= loads);
       await signs.pass(clock, silenceMs / 2);
@@ -193,7 +193,7 @@ describe("http: cache groups of several nodes", () => {
     expect(await third.counts("g")).to.include({ loads: 0, peerLoads: 6, peerErrors: 0 });
   });
 
-  it("sends the caller's token along", async () => {
+  it("forwards the caller's token", async () => {
     const seen: (string | undefined)[] = [];
     await cluster.addPlayed("n3", ({ headers }, response) => {
       seen.push(headers.authorization);
@@ -205,7 +205,7 @@ describe("http: cache groups of several nodes", () => {
     expect(seen).to.deep.equal(["Bearer x"]);
   });
 
-  it("asks with TLS where the nodes have it, and shows this node's certificate", async () => {
+  it("uses TLS if the nodes have it, and presents this node's certificate", async () => {
     const nodes = makeAuthority("nodes");
     const [own, other] = [makeNodeCertificate(nodes, "n1"), makeNodeCertificate(nodes, "n3")];
     const callers = new NodeCallers(nodes.cert);
@@ -218,7 +218,7 @@ describe("http: cache groups of several nodes", () => {
     cluster.members.push({ id: "n3", httpAddr: `127.0.0.1:${port}` });
     first.backend.tls = { mode: "both", credentials: { cert: own.cert, key: own.key, ca: nodes.cert } };
     expect(await first.text(`g/${cluster.keyOf("n3")}`)).to.equal("asked by n1");
-    // Of those that have none yet, too.
+    // This also works with members that have no TLS yet.
     expect(await first.text(`g/${cluster.keyOf("n2")}`)).to.match(/^value of/);
     expect(await first.counts("g")).to.include({ loads: 0, peerLoads: 2 });
     secure.close();

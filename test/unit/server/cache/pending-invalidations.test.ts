@@ -1,6 +1,6 @@
 /**
  * @module
- * What a member is to forget that does not answer.
+ * Pending invalidations for an unreachable member.
  */
 
 import { expect } from "chai";
@@ -17,8 +17,8 @@ function told(owed: OwedKeys): readonly ForgetAsk[] {
   return asks;
 }
 
-describe("keys that a member is to forget later", () => {
-  it("are each told once, with the newest token of their group", () => {
+describe("pending invalidations", () => {
+  it("are each sent once, with the newest token of their group", () => {
     const owed = new OwedKeys();
     for (const [key, authorization] of [
       ["a", "old"],
@@ -32,7 +32,7 @@ describe("keys that a member is to forget later", () => {
     ]);
   });
 
-  it("stay when they are forgotten again while the member is told", () => {
+  it("stay pending if the key is invalidated again while they are being sent", () => {
     const owed = new OwedKeys();
     const ask = { group: "g", key: "a", authorization: undefined };
     owed.add(ask);
@@ -42,7 +42,7 @@ describe("keys that a member is to forget later", () => {
     expect(told(owed)).to.deep.equal([ask]);
   });
 
-  it("become whole groups when they are too many", () => {
+  it("cover whole groups when there are too many", () => {
     const owed = new OwedKeys();
     owed.add({ group: "other", key: "a", authorization: undefined });
     for (let key = 0; key < 20_000; key++) owed.add({ group: "g", key: String(key), authorization: undefined });

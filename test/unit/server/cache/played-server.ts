@@ -1,6 +1,6 @@
 /**
  * @module
- * An HTTP server that the test plays: the origin of a group, or another member of the cluster.
+ * A mock HTTP server: the origin of a group, or another member of the cluster.
  */
 
 import { once } from "node:events";
@@ -36,14 +36,14 @@ export class PlayedServer {
     this.host = `127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
   }
 
-  /** Requests wait from now on; gives their responses, as they come. */
+  /** Holds all later requests. Returns a list that collects their responses. */
   hold(): readonly ServerResponse[] {
     const held: ServerResponse[] = [];
     this.answer = (_, response) => void held.push(response);
     return held;
   }
 
-  /** Nobody listens there any more, and open connections break. */
+  /** Stops listening and destroys open connections. */
   end(): void {
     this.#server.close();
     this.#server.closeAllConnections();

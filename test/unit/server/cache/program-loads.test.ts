@@ -2,8 +2,8 @@ import { expect } from "chai";
 import type { MainToIngress } from "../../../../src/actors/protocol/main-ingress.ts";
 import { ProgramLoads } from "../../../../src/server/cache/program-loads.ts";
 
-describe("loads by a function of the program", () => {
-  it("keep nothing of one that is late, and give its value to no other", async () => {
+describe("loads by a function of the embedding program", () => {
+  it("retain nothing of a load that timed out, and give its value to no other load", async () => {
     let tell: (messages: readonly MainToIngress[], frameBytes: number) => void = () => undefined;
     const loads = new ProgramLoads({
       send: () => undefined,

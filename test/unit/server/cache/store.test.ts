@@ -1,6 +1,6 @@
 /**
  * @module
- * Cache groups over the store: as new as the node's own copy of it, always.
+ * Cache groups backed by the store, which are always as fresh as the node's own state.
  */
 
 import { expect } from "chai";
@@ -28,7 +28,7 @@ describe("http: a cache group over the store", () => {
 
   afterEach(() => cluster.close());
 
-  it("gives what the store has under the prefix, and says of which revision", async () => {
+  it("serves the store's value under the prefix, with its revision", async () => {
     put("p/a", "1");
     const { status, headers, body } = await node.get("g/a");
     expect([status, body.toString(), headers["balsa-revision"]]).to.deep.equal([200, "1", "1"]);
@@ -36,7 +36,7 @@ describe("http: a cache group over the store", () => {
     expect(await node.counts("g")).to.include({ hits: 1, misses: 1, loads: 1, entries: 1, bytes: 2 });
   });
 
-  it("never gives what is old", async () => {
+  it("never serves a stale value", async () => {
     for (const value of ["1", "2", "3"]) {
       put("p/a", value);
       expect(await node.text("g/a")).to.equal(value);
@@ -47,7 +47,7 @@ describe("http: a cache group over the store", () => {
     expect(await node.text("g/a")).to.equal("1");
   });
 
-  it("keeps a value while other keys change", async () => {
+  it("keeps a value cached while other keys change", async () => {
     put("p/a", "1");
     await node.get("g/a");
     put("p/b", "2");
@@ -56,7 +56,7 @@ describe("http: a cache group over the store", () => {
     expect(await node.counts("g")).to.include({ hits: 1, misses: 1, loads: 1 });
   });
 
-  it("takes keys of any bytes, and none that the store would not take", async () => {
+  it("accepts keys of any bytes, but none that the store would reject", async () => {
     apply({
       kind: "put",
       key: Buffer.from([0x70, 0x2f, 0xff, 0x2f]),
@@ -69,12 +69,12 @@ describe("http: a cache group over the store", () => {
     expect((await node.get(`g/${"k".repeat(4_095)}`)).status).to.equal(400);
   });
 
-  it("has nothing to forget on other nodes", async () => {
+  it("needs no invalidation on other nodes", async () => {
     await cluster.addFrozen("n2");
     expect((await node.forget("g/a")).status).to.equal(204);
   });
 
-  it("refuses paths without a group or a key, and groups that there are not", async () => {
+  it("rejects paths without a group or a key, and unknown groups", async () => {
     for (const path of ["", "g", "g/", "/a"]) {
       const problem = problemOf(await node.get(path));
       expect([problem.status, problem.code, problem.detail], path).to.deep.equal([400, "BAD_REQUEST", "bad request"]);

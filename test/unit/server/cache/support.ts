@@ -1,6 +1,6 @@
 /**
  * @module
- * Nodes that share cache groups: real HTTP servers of one process, with everything behind them played by the test.
+ * Nodes that share cache groups: real HTTP servers in one process, with mock backends.
  */
 
 import type { Effects } from "../../../../src/actors/ingress/outbox.ts";
@@ -21,11 +21,11 @@ import {
 import { Stepper, store } from "../../../support/server/stepper.ts";
 import { type Answer, PlayedServer } from "./played-server.ts";
 
-/** The groups of the cluster, as each node knows them. */
+/** The cluster's cache groups, as each node sees them. */
 export class Documents extends Settings {
   #lastIndex = 0;
 
-  /** Null ends the group. */
+  /** Null deletes the group. */
   put(name: string, settings: object | null): void {
     const appliedIndex = ++this.#lastIndex;
     const value = settings && Buffer.from(JSON.stringify(settings));
@@ -34,15 +34,15 @@ export class Documents extends Settings {
   }
 }
 
-/** No request is late here because the machine is busy. */
+/** Long enough that no request times out on a busy machine. */
 const patient = { headersTimeoutMs: 10_000, requestTimeoutMs: 10_000 };
 
 class CacheBackend extends ManualBackend {
   override readonly settings: Documents;
   readonly #members: readonly CacheMember[];
-  /** Has the requests that wait for settings. */
+  /** Holds the requests that wait for metadata. */
   readonly #stepper = new Stepper();
-  /** Of both ports. */
+  /** Applies to both ports. */
   tls: PortTls = { mode: "off" };
 
   constructor(settings: Documents, members: readonly CacheMember[]) {
@@ -107,7 +107,7 @@ export class CacheNode {
   }
 }
 
-/** Members of one cluster, n1 and so on; what is made here ends with `close`. */
+/** Members of one cluster: n1, n2 and so on. `close` stops everything created here. */
 export class CacheCluster {
   readonly documents: Documents = new Documents();
   readonly members: CacheMember[] = [];
@@ -131,14 +131,14 @@ export class CacheCluster {
     return server;
   }
 
-  /** A member that the test plays. */
+  /** Adds a mock member. */
   async addPlayed(id: string, answer: Answer): Promise<PlayedServer> {
     const server = await this.addOrigin(answer);
     this.members.push({ id, httpAddr: server.host });
     return server;
   }
 
-  /** A member that takes connections and never answers, as a process that was stopped. */
+  /** Adds a member that accepts connections and never responds, like a suspended process. */
   addFrozen(id: string): Promise<PlayedServer> {
     return this.addPlayed(id, () => undefined);
   }

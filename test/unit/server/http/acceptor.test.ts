@@ -57,14 +57,14 @@ describe("http: a port with TLS", () => {
     return String((await once(socket, "data"))[0]);
   }
 
-  /** All that comes until the other side closes. */
+  /** Reads until the peer closes. */
   async function restOf(socket: Socket): Promise<string> {
     let text = "";
     for await (const chunk of socket) text += String(chunk);
     return text;
   }
 
-  it("takes plain connections beside those with TLS, if it may", async () => {
+  it("accepts both plain and TLS connections when allowed", async () => {
     await serve("both");
     const [open, encrypted] = [plain(), await secure()];
     for (const socket of [open, encrypted, open, encrypted]) expect(await answerOn(socket)).match(/^HTTP\/1\.1 200 /);
@@ -74,13 +74,13 @@ describe("http: a port with TLS", () => {
   it("tells a client without TLS what to do, where TLS is required", async () => {
     await serve("required");
     const socket = plain();
-    // More than is read of it.
+    // More than the server reads.
     socket.write(`PUT /key/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 500000\r\n\r\n${"x".repeat(500_000)}`);
-    expect(await restOf(socket)).match(/^HTTP\/1\.1 400 [^]*Connection: close[^]*takes TLS only: ask for https:/);
+    expect(await restOf(socket)).match(/^HTTP\/1\.1 400 [^]*Connection: close[^]*accepts only TLS: use https:/);
     expect(await answerOn(await secure())).match(/^HTTP\/1\.1 200 /);
   });
 
-  it("closes what begins no request in time", async () => {
+  it("closes a connection that starts no request in time", async () => {
     await serve("required", { handshakeTimeoutMs: 50 });
     const stalled = plain();
     stalled.write(Buffer.from([22, 3, 1]));
@@ -90,7 +90,7 @@ describe("http: a port with TLS", () => {
     expect(await restOf(plain())).match(/^HTTP\/1\.1 408 /);
   });
 
-  it("lets go of a client that closes before it has asked for anything", async () => {
+  it("releases a client that closes before its first request", async () => {
     await serve("both", { handshakeTimeoutMs: 60_000 });
     const [mute, begun] = [plain(), plain()];
     mute.end();
@@ -110,7 +110,7 @@ describe("http: a port with TLS", () => {
     expect(warnings, "of what this node has ended itself").deep.equal([]);
   });
 
-  it("takes up other credentials for new connections, and goes on with the old ones", async () => {
+  it("uses replaced credentials for new connections, and keeps existing connections", async () => {
     await serve("required");
     const before = await secure();
     server.setCredentials({ cert: second?.cert ?? "", key: second?.key ?? "" });
@@ -120,13 +120,13 @@ describe("http: a port with TLS", () => {
     for (const socket of [before, after]) expect(await answerOn(socket)).match(/^HTTP\/1\.1 200 /);
   });
 
-  it("asks for a certificate where authorities are named, and requires none", async () => {
+  it("requests a client certificate when CAs are configured, but does not require one", async () => {
     await serve("required", { peerAuthorities: authority.cert });
     for (const options of [{}, { cert: client?.cert, key: client?.key }] as readonly ConnectionOptions[])
       expect(await answerOn(await secure(options))).match(/^HTTP\/1\.1 200 /);
   });
 
-  it("speaks TLS 1.2 and newer, and says why a handshake failed, not for each", async () => {
+  it("supports TLS 1.2 and newer, and logs failed handshakes at a limited rate", async () => {
     await serve("required");
     expect((await secure({ maxVersion: "TLSv1.2" })).getProtocol()).equal("TLSv1.2");
     const old: ConnectionOptions = { minVersion: "TLSv1", maxVersion: "TLSv1.1", ciphers: "DEFAULT@SECLEVEL=0" };

@@ -37,7 +37,7 @@ describe("http: Balsa-Cluster-Id", () => {
     expect((await ask(node.port, "PUT", "/key/a", { headers: { "balsa-cluster-id": "c1" } })).status).to.equal(204);
   });
 
-  it("is withheld by a founder that may only have lost its directory, until its peers have joined", async () => {
+  it("is withheld until its peers have joined by a bootstrap node that may just have lost its directory", async () => {
     node = await FakeNode.start({ peersAwaited: 2 }, (fake) => {
       fake.configuration = { ...fake.configuration, voters: ["n1"], members: { n1: memberAt(8091) } };
     });

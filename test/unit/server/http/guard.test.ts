@@ -7,10 +7,10 @@ import { makeCertificate } from "../../../support/certificates.ts";
 const hosts = ["Secure.Example", "*.wild.example"];
 const credentials = makeCertificate({ name: "n1", hosts });
 
-/** Where the node's own end of the connection is: in a container, never on loopback, wherever its port is published. */
+/** The local address of a connection in a container: never loopback, wherever the port is published. */
 const container = "172.17.0.2";
 
-describe("http: the Host that a request names", () => {
+describe("http: the Host of a request", () => {
   const guard = new Guard({
     allowedHosts: ["Balsa.Example.", "proxy.example:80", "n1", "[fd00::1]"],
     corsOrigins: [],
@@ -42,21 +42,21 @@ describe("http: the Host that a request names", () => {
   const numbers = ["10.1.2.3:8091", "172.17.0.2", "[fd00::2]:8091", "[::ffff:10.1.2.3]"];
   const foreign = ["evil.example", "evil.example:8091", "n1.evil.example", "proxy.example:81", "10.1.2.3.evil.example"];
 
-  it("is a loopback name or one that the node was given, on every address", () => {
+  it("may be a loopback name or a configured name, on every address", () => {
     for (const address of ["127.0.0.1", "::1", "::ffff:127.0.0.1", container, `::ffff:${container}`]) {
       for (const host of [...known, ...named]) expect([host, verdict(host, address)]).to.deep.equal([host, "taken"]);
       for (const host of foreign) expect([host, verdict(host, address)]).to.deep.equal([host, "WRONG_HOST"]);
     }
   });
 
-  it("is also an address as a number outside loopback", () => {
+  it("may also be an IP address outside loopback", () => {
     for (const host of numbers) {
       expect([host, verdict(host, container)]).to.deep.equal([host, "taken"]);
       expect([host, verdict(host, "127.0.0.1")]).to.deep.equal([host, "WRONG_HOST"]);
     }
   });
 
-  it("is also a name of the node's certificate, over TLS alone", () => {
+  it("may also be a name in the node's certificate, over TLS only", () => {
     for (const address of ["127.0.0.1", container]) {
       for (const host of ["Secure.Example:8091", "secure.example."]) {
         expect([host, verdict(host, address, "/key/a", true)]).to.deep.equal([host, "taken"]);
@@ -67,7 +67,7 @@ describe("http: the Host that a request names", () => {
     }
   });
 
-  it("is anything in probes outside loopback", () => {
+  it("may be anything in probes outside loopback", () => {
     for (const url of ["/livez", "/readyz", "/readyz?verbose"]) {
       expect(verdict("probe.example", container, url)).to.equal("taken");
       expect(verdict("probe.example", "127.0.0.1", url)).to.equal("WRONG_HOST");
@@ -77,14 +77,14 @@ describe("http: the Host that a request names", () => {
     }
   });
 
-  it("is not remembered from a probe, or from another address", () => {
+  it("is not cached as allowed after a probe, or for another address", () => {
     expect(verdict("probe.example", container, "/livez")).to.equal("taken");
     expect(verdict("probe.example", container)).to.equal("WRONG_HOST");
     expect(verdict("10.1.2.3", container)).to.equal("taken");
     expect(verdict("10.1.2.3", "127.0.0.1")).to.equal("WRONG_HOST");
   });
 
-  it("is refused when it is no name", () => {
+  it("is rejected when it is malformed", () => {
     for (const host of ["a b", "http://n1", "n1:port", "[fd00::1", "u@n1"]) {
       expect([host, verdict(host, container)]).to.deep.equal([host, "BAD_REQUEST"]);
     }

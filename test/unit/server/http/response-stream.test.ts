@@ -8,7 +8,7 @@ import { fakeClocks } from "../../../support/fake-clock.ts";
 
 const stallMs = 60;
 
-/** A client that takes nothing until it is told to. */
+/** A client that reads nothing until the test lets it. */
 class StalledClient extends EventEmitter {
   readonly destroyed = false;
   written = 0;
@@ -24,11 +24,11 @@ class StalledClient extends EventEmitter {
     const double = {
       response: this,
       request: { socket: { destroyed: false } },
-      begin: () => undefined,
+      sendHeaders: () => undefined,
       finish: () => {
         this.finished = true;
       },
-      cut: () => {
+      abort: () => {
         this.cuts++;
       },
     };
@@ -36,10 +36,10 @@ class StalledClient extends EventEmitter {
   }
 }
 
-describe("an answer in pieces", () => {
+describe("a streamed response", () => {
   const useFakeClock = fakeClocks();
 
-  it("goes on as long as its client takes some of it, however slowly", async () => {
+  it("continues as long as its client reads, however slowly", async () => {
     const client = new StalledClient();
     const stream = new AnswerStream(client.exchange, 200, [], stallMs);
     const clock = useFakeClock();
@@ -56,7 +56,7 @@ describe("an answer in pieces", () => {
     expect([client.finished, client.cuts]).to.deep.equal([true, 0]);
   });
 
-  it("is cut off, as one that is not whole, when its client takes nothing for too long", async () => {
+  it("is aborted, visibly incomplete, when its client reads nothing for too long", async () => {
     const client = new StalledClient();
     const stream = new AnswerStream(client.exchange, 200, [], stallMs);
     const clock = useFakeClock();

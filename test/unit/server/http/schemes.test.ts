@@ -32,7 +32,7 @@ describe("http: redirects of a cluster that changes to TLS node by node", () => 
     return /^HTTP\/1\.1 307 [^]*Location: (\w+):/.exec(answer)?.[1];
   }
 
-  describe("name a scheme that the leader takes", () => {
+  describe("use a scheme that the leader accepts", () => {
     let follower: FakeNode;
 
     beforeEach(async () => {

@@ -21,11 +21,14 @@ const unknownFourth = { kind: "refused", code: "MEMBER_NOT_FOUND", detail: "no m
 
 type Voters = readonly (keyof typeof members)[];
 
-/** An ingress whose store has applied a change of members, of which its raft has not told yet. Raft answers all else. */
+/**
+ * An ingress whose store has applied a membership change that raft has not reported yet. Raft responds to everything
+ * else.
+ */
 class Lagging {
   readonly stepper = new Stepper();
   readonly asked: IngressToRaft[] = [];
-  readonly outcomes: Effects["answers"][number]["outcome"][] = [];
+  readonly outcomes: Effects["responses"][number]["outcome"][] = [];
 
   constructor(before: Voters, request: IngressRequest, timeoutMs = 5_000) {
     this.stepper.lead();
@@ -66,8 +69,8 @@ function replyTo(message: IngressToRaft): RaftToIngress[] {
   return [{ kind: "inspected", inspectId: message.inspectId, progress }];
 }
 
-describe("ingress: a change of members that the store has applied, and raft has not told of", () => {
-  it("lets no join of a removed node pass for done, however long raft takes", () => {
+describe("ingress: a membership change that the store has applied and raft has not reported", () => {
+  it("does not let a removed node's join count as done, however long raft takes", () => {
     const node = new Lagging(all, joinThird);
     expect(node.asked).to.deep.include({ kind: "showConfiguration", appliedIndex: changeIndex });
     node.tick(40);
@@ -78,7 +81,7 @@ describe("ingress: a change of members that the store has applied, and raft has 
     expect(node.kinds).to.include("proposeConfiguration");
   });
 
-  it("lets no new member be unknown to its removal", () => {
+  it("does not make the removal of a new member fail as unknown", () => {
     const node = new Lagging(withoutThird, { ...joinThird, change: { kind: "remove", nodeId: "n3" } });
     node.tick();
     node.show(all, changeIndex);
@@ -95,7 +98,7 @@ describe("ingress: a change of members that the store has applied, and raft has 
     expect(node.outcomes[0]).to.have.nested.property("body.members").with.length(2);
   });
 
-  it("lets a new voter be asked to lead", () => {
+  it("allows a leadership transfer to a new voter", () => {
     const node = new Lagging(withoutThird, { kind: "transfer", nodeId: "n3" });
     node.tick();
     node.show(all, changeIndex);
@@ -103,7 +106,7 @@ describe("ingress: a change of members that the store has applied, and raft has 
     expect(node.asked).to.deep.include({ kind: "transferLeadership", transferee: "n3" });
   });
 
-  it("leaves a transfer to somebody unknown refused, once raft has told", () => {
+  it("still rejects a transfer to an unknown id once raft has reported", () => {
     const node = new Lagging(withoutThird, { kind: "transfer", nodeId: "n4" });
     node.show(all, changeIndex);
     expect(node.outcomes).to.deep.equal([unknownFourth]);
@@ -113,7 +116,7 @@ describe("ingress: a change of members that the store has applied, and raft has 
     [5_000, 20],
     [200, 4],
   ] as const) {
-    it(`is waited for by a transfer with a timeout of ${timeoutMs} ms for ${ticks} ticks, then the id is unknown`, () => {
+    it(`delays a transfer with a timeout of ${timeoutMs} ms by ${ticks} ticks, then the id is unknown`, () => {
       const node = new Lagging(withoutThird, { kind: "transfer", nodeId: "n4" }, timeoutMs);
       node.tick(ticks - 1);
       expect(node.outcomes).to.deep.equal([]);
@@ -122,13 +125,13 @@ describe("ingress: a change of members that the store has applied, and raft has 
     });
   }
 
-  it("is not waited for by a transfer at a node that was removed", () => {
+  it("does not delay a transfer on a removed node", () => {
     const node = new Lagging(withoutThird, { kind: "transfer", nodeId: "n4" });
     node.turn(raft({ ...leadership(1, "n2"), removed: true }));
     expect(node.outcomes).to.deep.equal([unknownFourth]);
   });
 
-  it("has time to reach the others before a join that finds it done is answered", () => {
+  it("gets time to reach the other nodes before a join that is already done completes", () => {
     const node = new Lagging(withoutThird, joinThird);
     node.show(all, changeIndex);
     node.tick(1);
@@ -137,7 +140,7 @@ describe("ingress: a change of members that the store has applied, and raft has 
     expect(node.outcomes[0]).to.include({ kind: "done", created: false });
   });
 
-  it("is not waited for by a request whose client has gone", () => {
+  it("is not awaited by a request whose client has disconnected", () => {
     const node = new Lagging(all, joinThird);
     node.turn(node.stepper.cancel(1));
     node.show(withoutThird, changeIndex);

@@ -36,7 +36,7 @@ describe("http: cluster", () => {
     });
   });
 
-  it("answers a join once the node votes, and the same again", async () => {
+  it("responds to a join once the node is a voter, and likewise to a repeat", async () => {
     const asked = joinBody("n4", 8094, { incarnation: "i4" });
     const joined = await ask(node.port, "POST", "/join", asked);
     expect(joined.status).to.equal(200);
@@ -56,14 +56,14 @@ describe("http: cluster", () => {
     expect(problemOf(other).detail).to.include("run: balsa member replace n4 --incarnation i5");
   });
 
-  it("refuses an id or an address that another has", async () => {
+  it("rejects an id or address of another member", async () => {
     for (const asked of [joinBody("n2", 8094), joinBody("n4", 8092)]) {
       const reply = await ask(node.port, "POST", "/join", asked);
       expect(problemOf(reply)).to.include({ code: "MEMBER_EXISTS", status: 409, outcome: "not-applied" });
     }
   });
 
-  it("says TIMEOUT when the node never comes to vote, and CONFIG_CHANGE_PENDING when the change never began", async () => {
+  it("reports TIMEOUT when the node never becomes a voter, and CONFIG_CHANGE_PENDING when the change never started", async () => {
     const headers = { "balsa-timeout": "200ms" };
     node.onMessage = (message) => {
       if (message.kind !== "proposeConfiguration") return false;
@@ -93,7 +93,7 @@ describe("http: cluster", () => {
     expect(problemOf(last)).to.include({ code: "LAST_VOTER", status: 409 });
   });
 
-  it("keeps a member that nobody can reach a learner, and says so in time", async () => {
+  it("leaves an unreachable member a learner, and reports that in time", async () => {
     node.unreached.add("n4");
     const headers = { "balsa-timeout": "1s" };
     const added = await ask(node.port, "POST", "/join", { ...joinBody("n4", 8094), headers });
@@ -111,7 +111,7 @@ describe("http: cluster", () => {
     expect((await ask(node.port, "POST", "/remove", { body: '{"id":"n3"}' })).status).to.equal(200);
   });
 
-  it("refuses names that no node can have, and directories that no peer could read", async () => {
+  it("rejects invalid node ids, and incarnations that no peer could parse", async () => {
     for (const more of [{ id: "constructor" }, { id: "__proto__" }, { id: "a b" }, { incarnation: "{}" }]) {
       const reply = await ask(node.port, "POST", "/join", joinBody("n4", 8094, more));
       expect(problemOf(reply), JSON.stringify(more)).to.include({ code: "BAD_REQUEST", status: 400 });
@@ -140,7 +140,7 @@ describe("http: cluster", () => {
     expect([removed.status, removed.body.length]).to.deep.equal([204, 0]);
   });
 
-  it("moves only the member whose data directory is meant", async () => {
+  it("moves a member only if its incarnation matches", async () => {
     await ask(node.port, "POST", "/join", joinBody("n4", 8094, { incarnation: "i4" }));
     const body = (incarnation: string): string => JSON.stringify({ httpAddr: "h:8194", incarnation });
     const other = await ask(node.port, "PATCH", "/cluster/members/n4", { body: body("i5") });
@@ -148,7 +148,7 @@ describe("http: cluster", () => {
     expect((await ask(node.port, "PATCH", "/cluster/members/n4", { body: body("i4") })).status).to.equal(200);
   });
 
-  it("does not know members that are not there, whatever is asked of them", async () => {
+  it("reports unknown members for every operation", async () => {
     for (const [method, path, body] of [
       ["DELETE", "/cluster/members/n9", ""],
       ["PATCH", "/cluster/members/n9", '{"httpAddr":"h:1"}'],
@@ -167,7 +167,7 @@ describe("http: cluster", () => {
     expect(problemOf(bad).code).to.equal("BAD_REQUEST");
   });
 
-  it("asks nobody to lead whom the leader does not hear", async () => {
+  it("does not transfer leadership to a member that the leader cannot reach", async () => {
     node.unreached.add("n3");
     const headers = { "balsa-timeout": "200ms" };
     const reply = await ask(node.port, "POST", "/cluster/transfer", { body: '{"to":"n3"}', headers });
@@ -175,7 +175,7 @@ describe("http: cluster", () => {
     expect(node.asked.map((message) => message.kind)).to.not.include("transferLeadership");
   });
 
-  it("transfers leadership, and says when nobody took over", async () => {
+  it("transfers leadership, and reports when no node took over", async () => {
     expect((await ask(node.port, "POST", "/cluster/transfer", { body: '{"to":"n2"}' })).status).to.equal(200);
     expect(node.leaderId).to.equal("n2");
     const unknown = await ask(node.port, "POST", "/cluster/transfer", { body: '{"to":"n9"}' });
@@ -186,7 +186,7 @@ describe("http: cluster", () => {
     expect(problemOf(stuck)).to.include({ code: "TIMEOUT", status: 504 });
   });
 
-  it("tells its status", async () => {
+  it("reports its status", async () => {
     await ask(node.port, "PUT", "/key/a", { body: "1" });
     const status = JSON.parse((await ask(node.port, "GET", "/status")).body.toString());
     expect(status).to.have.all.keys(
@@ -248,7 +248,7 @@ describe("http: cluster", () => {
     expect(reply.body.toString()).to.include("no leader is known");
   });
 
-  it("exports metrics as Prometheus text, histograms from the board included", async () => {
+  it("exports metrics as Prometheus text, histograms from the shared counters included", async () => {
     node.board.record("heartbeatGap", 100_000);
     node.board.record("heartbeatGap", 300_000);
     await ask(node.port, "PUT", "/key/a", { body: "1" });

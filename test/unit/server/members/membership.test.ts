@@ -24,7 +24,7 @@ function leadership(term: number, voters: Readonly<Record<string, Member>>): Lea
   return { kind: "leadershipChanged", role: "leader", term, leaderId: "n1", configuration, removed: false };
 }
 
-/** A change asked of an ingress whose raft and store the test plays. */
+/** A membership change on an ingress with a mock raft and store. */
 class Change {
   readonly #ingress: Ingress = createIngress(limits);
   #nowMs = 0;
@@ -46,7 +46,7 @@ class Change {
     return this.#turn({ kind: "store", messages: [message] });
   }
 
-  /** Grants every read index that was asked for; the configuration is still to be shown. */
+  /** Grants every requested read index, without confirming the configuration yet. */
   grant(): Effects {
     const messages: RaftToIngress[] = [];
     for (let readId = 1; readId <= this.#lastReadId; readId++) {
@@ -55,12 +55,12 @@ class Change {
     return this.hear(...messages);
   }
 
-  /** Raft says that ingress has the configuration as of all that is applied. */
+  /** Raft confirms that ingress has the configuration as of the applied index. */
   show(): Effects {
     return this.hear({ kind: "configurationShown", appliedIndex: 9 });
   }
 
-  /** Ticks, and what was asked of raft for members meanwhile. */
+  /** Ticks, and returns the effects of each tick. */
   tick(times: number): readonly Effects[] {
     return Array.from({ length: times }, () => {
       this.#nowMs += tickMs;
@@ -75,7 +75,7 @@ class Change {
   }
 }
 
-/** The ids of proposals of members among the effects. */
+/** The ids of the membership proposals in the effects. */
 function proposed(...all: readonly Effects[]): readonly number[] {
   return all.flatMap(({ toRaft }) =>
     toRaft.flatMap((message) => (message.kind === "proposeConfiguration" ? [message.proposalId] : [])),
@@ -99,14 +99,14 @@ describe("ingress: a node that joins", () => {
     join.grant();
     join.show();
     join.hear({ kind: "proposalAccepted", proposalId: 1, term: 1 });
-    // The store is first to tell that a later term has begun; the promoted member comes by the edge to raft.
+    // The store reports the later term first. The promoted member arrives on the channel from raft.
     expect(proposed(join.apply(2), ...join.tick(10)), "before it has caught up again").to.deep.equal([]);
     expect(proposed(join.grant(), ...join.tick(10))).to.deep.equal([]);
     const effects = join.hear(leadership(2, { n1, n4 }));
     expect(proposed(effects, join.show(), ...join.tick(10))).to.deep.equal([]);
   });
 
-  it("is proposed again when the configuration does not show it after all", () => {
+  it("is proposed again when the configuration lacks it after all", () => {
     const join = new Change();
     join.grant();
     join.show();
@@ -117,7 +117,7 @@ describe("ingress: a node that joins", () => {
     expect(proposed(join.show(), ...join.tick(10))).to.deep.equal([2]);
   });
 
-  it("is not proposed again after a refusal either, before this node has caught up", () => {
+  it("is not proposed again after a rejection either, before this node has caught up", () => {
     const join = new Change();
     join.grant();
     join.show();
@@ -127,7 +127,7 @@ describe("ingress: a node that joins", () => {
     expect(proposed(join.show(), ...join.tick(10))).to.deep.equal([2]);
   });
 
-  it("is answered when the others have had time to apply it as well", () => {
+  it("gets its response when the other nodes have had time to apply the change", () => {
     const join = new Change();
     join.grant();
     join.show();
@@ -161,12 +161,12 @@ describe("ingress: a voter whose address is changed", () => {
   const elsewhere: MemberChange = { kind: "update", nodeId: "n2", httpAddr: null, raftAddr: "h:9999", incarnation: "" };
   const member = { ...members.n2, raftAddr: "h:9999" };
 
-  it("may be lost by that as long as the others are a quorum alive", () => {
+  it("may be moved if the other live voters are a quorum", () => {
     const verdict = judge(elsewhere, circumstances(["n1", "n2", "n3"]));
     expect(verdict).to.deep.equal({ kind: "propose", step: { kind: "update", nodeId: "n2", member } });
   });
 
-  it("stays where it is heard when the others are none, or while nobody knows", () => {
+  it("is not moved while reachable if the others are no quorum, or liveness is unknown", () => {
     const verdict = judge(elsewhere, circumstances(["n1", "n2"]));
     expect(verdict).to.include({ kind: "hold", code: "QUORUM_AT_RISK" });
     const unknown = { ...circumstances([]), progress: null };
@@ -175,34 +175,34 @@ describe("ingress: a voter whose address is changed", () => {
     expect(judge(forClientsAlone, unknown), "clients are no quorum").to.include({ kind: "propose" });
   });
 
-  it("goes when it says so itself, and when it is not heard anyway", () => {
+  it("is moved when it reports the address itself, or is unreachable anyway", () => {
     expect(judge({ ...elsewhere, incarnation: "i1" }, circumstances(["n1", "n2"]))).to.include({ kind: "propose" });
     expect(judge(elsewhere, circumstances(["n1"]))).to.include({ kind: "propose" });
   });
 
-  it("is where it was told to be once that was proposed, whoever dies meanwhile", () => {
+  it("counts as moved once that was proposed, even if nodes die meanwhile", () => {
     expect(judge(elsewhere, circumstances(["n1", "n2"], true))).to.include({ kind: "propose" });
   });
 });
 
 describe("ingress: a voter that is removed", () => {
-  it("goes when those that remain have a quorum alive", () => {
+  it("is removed when the remaining voters have a live quorum", () => {
     const verdict = judge({ kind: "remove", nodeId: "n3" }, circumstances(["n1", "n2"]));
     expect(verdict).to.deep.equal({ kind: "propose", step: { kind: "remove", nodeId: "n3" } });
   });
 
-  it("stays, for now, when they have not, or while nobody knows", () => {
+  it("stays for now when they do not, or liveness is unknown", () => {
     const verdict = judge({ kind: "remove", nodeId: "n2" }, circumstances(["n1", "n2"]));
     expect(verdict).to.include({ kind: "hold", code: "QUORUM_AT_RISK" });
     const unknown = { ...circumstances([]), progress: null };
     expect(judge({ kind: "remove", nodeId: "n2" }, unknown)).to.deep.equal({ kind: "wait" });
   });
 
-  it("is done once it was proposed, whoever dies meanwhile", () => {
+  it("counts as removed once that was proposed, even if nodes die meanwhile", () => {
     expect(judge({ kind: "remove", nodeId: "n2" }, circumstances(["n1"], true)).kind).to.equal("propose");
   });
 
-  it("has gone when those that remain say so, though it is asked itself and never applies it", () => {
+  it("reports its own removal once the remaining members confirm it, although it never applies it", () => {
     const led = { ...leadership(1, { n1, n2: members.n2 }), leaderId: "n2", role: "follower" } as const;
     const removal = new Change({ kind: "remove", nodeId: "n1" }, led);
     const alive = { id: "n2", matchIndex: 9, healthy: true };
@@ -218,7 +218,7 @@ describe("ingress: a voter that is removed", () => {
     expect(answers(told, ...removal.tick(1))).to.deep.equal([{ kind: "done", body: { id: "n1" }, created: false }]);
   });
 
-  it("is unknown to itself when it was removed before it was asked", () => {
+  it("reports itself as unknown when it was removed before the request", () => {
     const led = { ...leadership(1, { n1, n2: members.n2 }), leaderId: "n2", role: "follower" } as const;
     const removal = new Change({ kind: "remove", nodeId: "n1" }, { ...led, removed: true });
     expect(answers(...removal.tick(1))).to.deep.equal([
@@ -226,7 +226,7 @@ describe("ingress: a voter that is removed", () => {
     ]);
   });
 
-  it("hands leadership to the one alive that is furthest on", () => {
+  it("transfers leadership to the most up-to-date live voter", () => {
     const all = judge({ kind: "remove", nodeId: "n1" }, circumstances(["n1", "n2", "n3"]));
     expect(all).to.deep.equal({ kind: "transferFirst", transferees: ["n3", "n2"] });
   });

@@ -15,7 +15,7 @@ import {
 const removed = raft({ ...leadership(1, "n2"), removed: true });
 
 describe("ingress of a node that was removed", () => {
-  it("refuses at once what it has not proposed, as certainly not applied", () => {
+  it("rejects at once what it has not proposed, as certainly not applied", () => {
     const stepper = new Stepper();
     stepper.lead(1, null);
     stepper.turn(stepper.put(), stepper.put());
@@ -32,7 +32,7 @@ describe("ingress of a node that was removed", () => {
     expect(stepper.ingress.pending).to.equal(0);
   });
 
-  it("gives results that were on their way, then says of what it has proposed that its outcome is unknown", () => {
+  it("delivers results in flight, then reports an unknown outcome for its other proposals", () => {
     const stepper = new Stepper();
     stepper.lead(1, "n2");
     stepper.turn(stepper.put(), stepper.put());
@@ -45,7 +45,7 @@ describe("ingress of a node that was removed", () => {
     expect(stepper.ingress.inFlight).to.equal(0);
   });
 
-  it("does not call not applied what may have been, before a snapshot overtook it", () => {
+  it("does not report not-applied for a write that a snapshot overtook", () => {
     const stepper = new Stepper();
     stepper.lead(1, "n2");
     stepper.turn(stepper.put(1000, 1, "key"));
@@ -55,7 +55,7 @@ describe("ingress of a node that was removed", () => {
     expect(stepper.ingress.pending).to.equal(0);
   });
 
-  it("refuses reads that a leader would have to confirm, and no others", () => {
+  it("rejects reads that a leader would have to confirm, and no others", () => {
     const stepper = new Stepper();
     stepper.lead(1, "n2");
     stepper.turn(stepper.ask(linearizable), stepper.ask(stale));

@@ -22,7 +22,7 @@ function verdictOf(change: MemberChange, { level = revocationLevel, accepted = f
 }
 
 describe("a change of members and certificates", () => {
-  it("revokes a removed id, unless the node removes itself or the level is too low", () => {
+  it("revokes a removed id, unless the node removes itself or the cluster version is too low", () => {
     const removal = { kind: "remove", nodeId: "n2" } as const;
     const revoking = { kind: "propose", step: { ...removal, revokes: true } };
     const keeping = { kind: "propose", step: removal };

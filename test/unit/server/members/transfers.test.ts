@@ -15,7 +15,7 @@ const configuration = {
 };
 const done = { kind: "done", body: { leader: "n2" }, created: false };
 
-/** Asked at n1, of which n3 is the leader, to let n2 lead. */
+/** n1 gets the request to transfer leadership from n3 to n2. */
 describe("ingress: a transfer of leadership", () => {
   let stepper: Stepper;
   let asked: string[];
@@ -35,7 +35,7 @@ describe("ingress: a transfer of leadership", () => {
   }
   let isConfirmed: boolean;
 
-  /** Lets raft answer until it has nothing left to answer. */
+  /** Runs steps until raft has responded to everything. */
   function turn(...inputs: readonly IngressInput[]): void {
     let replies = note(stepper.turn(...inputs));
     while (replies.length > 0) replies = note(stepper.turn(raft(...replies)));
@@ -70,7 +70,7 @@ describe("ingress: a transfer of leadership", () => {
     known(0, 7, 0);
   });
 
-  it("is answered once the new leader has confirmed a read and all voters alive have acknowledged it", () => {
+  it("completes once the new leader has confirmed a read and all live voters have acknowledged it", () => {
     lead("n2", 2);
     tick();
     expect(answers, "it may call itself a candidate still").to.deep.equal([]);
@@ -79,7 +79,7 @@ describe("ingress: a transfer of leadership", () => {
     expect(answers).to.deep.equal([done]);
   });
 
-  it("waits for an old leader that has not heard of it", () => {
+  it("waits for an old leader that has not learned of it", () => {
     isConfirmed = true;
     known(8, 8, 0);
     lead("n2", 2);
@@ -100,7 +100,7 @@ describe("ingress: a transfer of leadership", () => {
     expect(answers).to.deep.equal([done]);
   });
 
-  it("begins anew when another one leads meanwhile", () => {
+  it("starts again when another node becomes leader meanwhile", () => {
     lead("n2", 2);
     lead("n3", 3);
     isConfirmed = true;

@@ -4,12 +4,12 @@ import { makeAuthority, makeNodeCertificate } from "../../../support/certificate
 import { ask } from "../../../support/server/client.ts";
 import { FakeNode } from "../../../support/server/fake-node.ts";
 
-describe("ingress: the day on which a certificate ends", () => {
+describe("ingress: a certificate's expiry date", () => {
   const authority = makeAuthority();
   const own = makeNodeCertificate(authority, "n1", 20);
   const end = new Date(own.certificate.validTo);
 
-  it("is told by /status and a metric, beside what each port takes", async () => {
+  it("is in /status and a metric, along with each port's TLS mode", async () => {
     const credentials = { cert: own.cert, key: own.key, ca: authority.cert };
     const node = await FakeNode.start({ peerTls: { mode: "both", credentials } });
     try {

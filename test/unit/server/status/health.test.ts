@@ -73,7 +73,7 @@ describe("ingress: the health of a node", () => {
     ["receivingSnapshot", "snapshot-install"],
     ["installingSnapshot", "snapshot-install"],
   ] as const) {
-    it(`shows the repair ${kind} while the board has ${cell}`, async () => {
+    it(`shows the repair ${kind} while the shared counter ${cell} is set`, async () => {
       node = await FakeNode.start();
       for (const value of [1, 0]) {
         node.board.set(cell, value);

@@ -56,11 +56,11 @@ describe("ingress: readiness", () => {
     ]);
   });
 
-  it("fails while nobody is known to be a member, whatever a leader has confirmed", () => {
+  it("fails while no members are known, whatever a leader has confirmed", () => {
     expect(failing([])).to.deep.equal(["member: the members are not known yet"]);
   });
 
-  it("fails for a node that nobody has confirmed to be new, or not lately", () => {
+  it("fails for a node that no leader has recently confirmed to be up to date", () => {
     expect(failing(["n1"], 0)).to.deep.equal([
       "applied: applied up to 3, and no leader has confirmed yet that this is new",
     ]);

@@ -4,8 +4,8 @@ import { describe, it } from "mocha";
 import { encodeBeginning, encodeLagged, encodeProgress } from "../../../../src/server/http/watch/event.ts";
 
 /**
- * What the first clients of Balsa do with a stream: an id that is not above the last one is passed over, a block
- * without data only moves it, and an event of any kind but these three ends the watch with an error.
+ * Reads a stream as Balsa's first clients do: they skip an id that is not above the last one, only advance the position
+ * for a block without data, and fail the watch on an event of any kind but these three.
  */
 function followAsFirstClients(text: string, since: number): { readonly position: number; readonly failure: string } {
   let position = since;
@@ -26,8 +26,8 @@ function textOf(...pieces: readonly Buffer[]): string {
   return Buffer.concat(pieces).toString();
 }
 
-describe("http: signs of life in a watch", () => {
-  it("move the first clients on, who know no event for that", () => {
+describe("http: progress events in a watch", () => {
+  it("advance the first clients, which do not know that event", () => {
     const text = textOf(encodeBeginning(5), encodeProgress(5), encodeProgress(9));
     expect(followAsFirstClients(text, 5)).to.deep.equal({ position: 9, failure: "" });
     expect(followAsFirstClients(text, 3)).to.deep.equal({ position: 9, failure: "" });
@@ -54,7 +54,7 @@ describe("http: signs of life in a watch", () => {
     expect(resumedFrom).to.equal("9");
   });
 
-  it("say nothing of where the stream is in the middle of a command", () => {
+  it("carry no position in the middle of a command", () => {
     expect(encodeProgress(null).toString()).to.equal(":\n\n");
   });
 });

@@ -58,13 +58,13 @@ describe("watches of a node", () => {
     feed.wake();
   }
 
-  /** Once `sink` has been given as many, they are these. */
+  /** Waits until `sink` has as many events as `events`, and asserts that they match. */
   async function given(sink: SinkDouble, ...events: readonly string[]): Promise<void> {
     await untilTrue(`${events.length} events`, () => sink.events.length >= events.length);
     expect(sink.events).to.deep.equal(events);
   }
 
-  it("give each the changes of its keys, in order, each once, from where it begins", async () => {
+  it("deliver each watch's changes in order, once each, from its start position", async () => {
     command("a");
     command("b");
     const sinks = [watch({ key: "a" }, 0), watch({ prefix: "" }, 1), watch({ prefix: "b" }, 2), watch({ key: "c" }, 0)];
@@ -79,7 +79,7 @@ describe("watches of a node", () => {
     await given(c);
   });
 
-  it("mark all but the last event of a command with its place, over the keys of all", async () => {
+  it("mark all but the last event of a command with its position, counted over all its keys", async () => {
     const some = watch({ prefix: "b" }, 0);
     const all = watch({ prefix: "" }, 0);
     command("a", "b1", "c", "b2", "b3");
@@ -88,7 +88,7 @@ describe("watches of a node", () => {
     await given(some, "1.2 put b1", "1.4 put b2", "1 put b3", "2 put b");
   });
 
-  it("resume in the middle of a command, with the rest of it alone", async () => {
+  it("resume in the middle of a command with only its remaining events", async () => {
     command("a", "b", "c");
     command("d");
     const resumed = watch({ prefix: "" }, 0, { revision: 1, ordinal: 0 });
@@ -98,7 +98,7 @@ describe("watches of a node", () => {
     await given(last, "3 put a");
   });
 
-  it("mark the last event of a command rightly also when it is read in pieces", async () => {
+  it("mark the last event of a command correctly when it is read in pieces", async () => {
     const keys = Array.from({ length: 40 }, (_, at) => `k${String(at).padStart(2, "0")}`);
     const live = watch({ prefix: "" }, 0);
     const early = watch({ prefix: "k0" }, 0);
@@ -110,7 +110,7 @@ describe("watches of a node", () => {
     await given(watch({ prefix: "k0" }, 0), ...wanted.slice(0, 9), "1 put k09");
   });
 
-  it("wait for what lies ahead, and give nothing before it", async () => {
+  it("wait for a future revision, and deliver nothing before it", async () => {
     const ahead = watch({ prefix: "" }, 2);
     const now = watch({ prefix: "" }, 0);
     command("a");
@@ -130,7 +130,7 @@ describe("watches of a node", () => {
     expect(history.reads).to.equal(1);
   });
 
-  it("wait for the end of a read without reading by themselves what they have", async () => {
+  it("wait for the shared read in flight instead of reading its changes themselves", async () => {
     watch({ prefix: "" }, 0);
     let open: () => void = () => undefined;
     history.gate = new Promise((resolve) => {
@@ -148,7 +148,7 @@ describe("watches of a node", () => {
     expect(history.reads).to.equal(2);
   });
 
-  it("give one that comes while changes are given out all that it lacks, each once", async () => {
+  it("deliver all missing changes once to a watch that starts during a delivery", async () => {
     const first = watch({ prefix: "" }, 0);
     let open: () => void = () => undefined;
     history.gate = new Promise((resolve) => {
@@ -164,7 +164,7 @@ describe("watches of a node", () => {
     await given(watch({ prefix: "" }, 0), "1 put a", "2 put b");
   });
 
-  it("end one that does not take its events with the revision to come back with; the others go on", async () => {
+  it("end a watch that does not read its events, with the revision to resume from, while others continue", async () => {
     const slow = watch({ prefix: "" }, 0);
     const quick = watch({ prefix: "" }, 0);
     slow.stalled = true;
@@ -181,7 +181,7 @@ describe("watches of a node", () => {
     await given(watch({ prefix: "" }, resume), ...quick.events.slice(resume));
   });
 
-  it("end whoever is behind once all together are too much", async () => {
+  it("end lagging watches once their total backlog exceeds the limit", async () => {
     const slow = Array.from({ length: 8 }, () => watch({ prefix: "" }, 0));
     for (const sink of slow) sink.stalled = true;
     const quick = watch({ prefix: "" }, 0);
@@ -195,7 +195,7 @@ describe("watches of a node", () => {
     expect(total).to.be.below(3 * bytesMax + 8 * 250);
   });
 
-  it("give the past at the reader's own pace, also while nobody else watches", async () => {
+  it("deliver history at the reader's pace, even when there is no other watch", async () => {
     for (let at = 0; at < 60; at++) command("key");
     const slow = watch({ prefix: "" }, 0);
     slow.stalled = true;
@@ -209,7 +209,7 @@ describe("watches of a node", () => {
     expect(tally.lagged).to.equal(0);
   });
 
-  it("give a client that takes nothing of the past 30 s, and one that follows what is new as long as it likes", async () => {
+  it("time out a stalled client after 30 s while it catches up, and never once it is live", async () => {
     for (let at = 0; at < 60; at++) command("key");
     const slow = watch({ prefix: "" }, 0);
     slow.stalled = true;
@@ -224,7 +224,7 @@ describe("watches of a node", () => {
     expect(slow.timeoutMs).to.equal(0);
   });
 
-  it("keep the past that their clients have not taken within a bound for all together", async () => {
+  it("keep unread history within one limit for all watches", async () => {
     const value = "v".repeat(200);
     for (let at = 0; at < 20; at++) history.command(["key", value]);
     const slow = Array.from({ length: 40 }, () => watch({ prefix: "" }, 0));
@@ -239,12 +239,12 @@ describe("watches of a node", () => {
     expect(tally.lagged).to.equal(0);
   });
 
-  describe("of the past, beside others whose clients take nothing", () => {
+  describe("that catch up while other clients are stalled", () => {
     const roomBytes = 100_000;
     const stalledWatches = 100;
     let stalled: readonly SinkDouble[];
 
-    /** They leave untaken what they may. */
+    /** Starts watches whose clients leave as much unread as allowed. */
     async function stall(): Promise<void> {
       behind = new WatchHistory(history.backend, feed, new PastRoom(roomBytes));
       stalled = Array.from({ length: stalledWatches }, () => watch({ prefix: "" }, 0));
@@ -256,7 +256,7 @@ describe("watches of a node", () => {
       return stalled.reduce((bytes, sink) => bytes + sink.writableLength, 0);
     }
 
-    it("go on, since each of the others holds no more than its share", async () => {
+    it("continue, since each stalled watch holds no more than its share", async () => {
       for (let at = 0; at < 300; at++) history.command(["key", "v".repeat(200)], ["other", "v"]);
       await stall();
       const quick = [watch({ prefix: "" }, 0), watch({ key: "key" }, 100)];
@@ -275,7 +275,7 @@ describe("watches of a node", () => {
       expect(tally.lagged).to.equal(0);
     });
 
-    it("wait with a change larger than a share until one of those has gone, who are given little time now", async () => {
+    it("wait with a change larger than a share until a stalled watch ends, and shorten their timeout", async () => {
       for (let at = 0; at < 20; at++) history.command(["key", "v".repeat(3_000)]);
       await stall();
       const quick = watch({ prefix: "" }, 0);
@@ -296,7 +296,7 @@ describe("watches of a node", () => {
     });
   });
 
-  it("count nothing of those whose client has gone", () => {
+  it("do not count the backlog of disconnected clients", () => {
     const sink = watch({ prefix: "" }, 0);
     sink.stalled = true;
     sink.write(Buffer.alloc(2 * bytesMax));
@@ -308,7 +308,7 @@ describe("watches of a node", () => {
     expect(backlogs.total).to.equal(0);
   });
 
-  it("let one that falls behind in the middle of a command go on at its own pace", async () => {
+  it("let a watch that falls behind in the middle of a command continue at its own pace", async () => {
     const keys = Array.from({ length: 60 }, (_, at) => `k${String(at).padStart(2, "0")}`);
     const slow = watch({ prefix: "" }, 0);
     const quick = watch({ prefix: "" }, 0);
@@ -322,7 +322,7 @@ describe("watches of a node", () => {
     await given(slow, ...quick.events.slice(0, 60), "2 put z");
   });
 
-  it("go on when the state is replaced", async () => {
+  it("continue when the state is replaced", async () => {
     const sink = watch({ prefix: "" }, 0);
     let open: () => void = () => undefined;
     history.gate = new Promise((resolve) => {
@@ -337,7 +337,7 @@ describe("watches of a node", () => {
     await given(sink, "1 put a", "2 put b");
   });
 
-  it("are ended when the state is replaced by one whose history begins later, but for those that wait", async () => {
+  it("end when the state is replaced by one whose history starts later, except those that wait", async () => {
     const sink = watch({ prefix: "" }, 0);
     const ahead = watch({ prefix: "" }, 50);
     command("a");
@@ -353,7 +353,7 @@ describe("watches of a node", () => {
     await given(ahead, "51 put b");
   });
 
-  it("are given what is compacted right after it came", async () => {
+  it("deliver changes that are compacted right after they arrive", async () => {
     const live = watch({ prefix: "" }, 0);
     command("a");
     await given(live, "1 put a");
@@ -368,7 +368,7 @@ describe("watches of a node", () => {
     expect(late.events).to.deep.equal(["1 lagged 1"]);
   });
 
-  it("cannot come back from what has been compacted meanwhile", async () => {
+  it("cannot resume from a revision that was compacted meanwhile", async () => {
     for (let at = 0; at < 30; at++) command("a");
     watch({ key: "other" }, 30);
     const slow = watch({ prefix: "" }, 0);
@@ -380,7 +380,7 @@ describe("watches of a node", () => {
     expect(slow.events.slice(7)).to.deep.equal(["8 put a", "8 lagged 8"]);
   });
 
-  it("carry in their signs of life how far they are", async () => {
+  it("report their position in progress events", async () => {
     const quiet = watch({ key: "nobody" }, 0);
     const watcher = watchers[0];
     command("a");

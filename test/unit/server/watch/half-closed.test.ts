@@ -16,7 +16,7 @@ import { SinkDouble } from "../../../support/server/watch-double.ts";
 import { describeEachWay } from "../../../support/server/ways.ts";
 import { until, untilTrue } from "../../../support/until.ts";
 
-describe("a watch whose client has closed its half of the connection", () => {
+describe("a watch whose client has half-closed the connection", () => {
   const backlogs = new Backlogs({ bytesMax: 1000, totalBytesMax: 1000 });
   let written: Watcher[];
   let failures: unknown[];
@@ -68,14 +68,14 @@ describe("a watch whose client has closed its half of the connection", () => {
     reading.close();
   });
 
-  it("is looked at as well when it begins after that", async () => {
+  it("is also probed when it starts after the half-close", async () => {
     const watcher = watch();
     follow(watcher, socketDouble(true));
     await untilTrue("it is written to twice", () => writesTo(watcher) >= 2);
     watcher.close();
   });
 
-  it("is given nothing more while it does not take what it has", async () => {
+  it("gets no more writes while earlier ones are unread", async () => {
     const sink = new SinkDouble();
     sink.stalled = true;
     const [stalled, other] = [watch(sink), watch()];
@@ -88,7 +88,7 @@ describe("a watch whose client has closed its half of the connection", () => {
     for (const watcher of [stalled, other]) watcher.close();
   });
 
-  it("is known in the order of closing, until it ends", async () => {
+  it("is tracked in order of closing, until it ends", async () => {
     const [first, second, third] = [watch(), watch(), watch()];
     expect(halfClosed.oldest()).to.equal(undefined);
     const sockets = [third, second, first].map((watcher) => {
@@ -104,7 +104,7 @@ describe("a watch whose client has closed its half of the connection", () => {
     expect(halfClosed.oldest()).to.equal(undefined);
   });
 
-  it("is listened for once a connection, however many requests came on it", () => {
+  it("adds one listener per connection, however many requests it carried", () => {
     const socket = socketDouble();
     for (let count = 0; count < 16; count++) follow(watch(), socket);
     expect(socket.listenerCount("end")).to.equal(1);
@@ -144,8 +144,8 @@ describeEachWay("GET /watch: the client closes", () => {
   ];
 
   for (const [how, close] of closings) {
-    it(`is forgotten before the next sign of life: ${how}`, async () => {
-      // Regular signs of life never come. The pauses of `HalfClosed` stay real: they use `node:timers/promises`.
+    it(`is released before the next progress event: ${how}`, async () => {
+      // Regular progress events never fire. The pauses of `HalfClosed` stay real: they use `node:timers/promises`.
       useFakeClock();
       const connection = await watch();
       expect(problemOf(await ask(node.port, "GET", "/watch?key=a")).code).to.equal("OVERLOADED");
@@ -157,7 +157,7 @@ describeEachWay("GET /watch: the client closes", () => {
     });
   }
 
-  it("goes on for one that closes its half and reads on, until its place is needed", async () => {
+  it("continues for a client that half-closes and keeps reading, until its slot is needed", async () => {
     const reading = await watch();
     reading.socket.end();
     await reading.until("event: progress", 4);

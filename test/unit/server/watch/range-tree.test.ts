@@ -17,7 +17,7 @@ function nameOf({ from, to }: KeyRange): string {
 }
 
 describe("a tree of ranges", () => {
-  it("finds what a look at every range finds", () => {
+  it("finds the same ranges as a linear scan", () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), fc.array(key, { maxLength: 20 }), (steps, keys) => {
         const tree = new RangeTree<string>();
@@ -40,7 +40,7 @@ describe("a tree of ranges", () => {
     );
   });
 
-  it("leaves a prefix as it was, also in a Buffer", () => {
+  it("does not modify a prefix, even in a Buffer", () => {
     const prefix = Buffer.from("ab");
     const { from, to } = rangeOfPrefix(prefix);
     expect([prefix, from, to].map(String)).to.deep.equal(["ab", "ab", "97,99"]);

@@ -43,7 +43,7 @@ describeEachWay("GET /watch", () => {
     node.toIngressFromStore({ kind: "batchApplied", appliedIndex: 0, appliedTerm: 1, revision: 0, results: [] });
   }
 
-  it("lets the store know at once that every change is wanted, also when nothing else happens at the node", async () => {
+  it("tells the store at once to report every change, even on an idle node", async () => {
     expect(node.board.get("stateAwaited")).to.equal(0);
     await watch("key=a").until("\r\n\r\n");
     expect(node.board.get("stateAwaited")).to.equal(1);
@@ -68,7 +68,7 @@ describeEachWay("GET /watch", () => {
     expect(connection.received).not.to.include('"b"');
   });
 
-  it("begins after what was answered to anybody before, wherever that was", async () => {
+  it("starts after every write that any node has acknowledged", async () => {
     node.onMessage = (message) => message.kind === "readIndex";
     const connection = watch("prefix=");
     await untilTrue("a read index asked for", () => node.asked.some(({ kind }) => kind === "readIndex"));
@@ -91,7 +91,7 @@ describeEachWay("GET /watch", () => {
     expect(resumed.received).to.include("id: 2\nevent: put").and.not.include("id: 2.1\n");
   });
 
-  it("carries what the key was before when it is asked for", async () => {
+  it("includes the previous record on request", async () => {
     const connection = watch("key=a&prev=true&since=0");
     command(["a", "1"]);
     command(["a", "2"]);
@@ -104,7 +104,7 @@ describeEachWay("GET /watch", () => {
     });
   });
 
-  it("takes keys that are not UTF-8 in base64", async () => {
+  it("accepts non-UTF-8 keys in base64", async () => {
     const connection = watch(`startBase64=${encodeURIComponent(Buffer.of(0xc3).toString("base64"))}&since=0`);
     history.command(["x", "1"]);
     const key = Buffer.of(0xff, 0x00);
@@ -115,7 +115,7 @@ describeEachWay("GET /watch", () => {
     expect(connection.received).not.to.include('"x"');
   });
 
-  it("follows what start and end, or one of them, or a prefix or key in base64 name, and nothing beside it", async () => {
+  it("watches exactly the range given by start, end or both, or by a prefix or key in base64", async () => {
     const asks = ["start=b&end=c", "start=b", "end=c", "prefixBase64=Yg==", "keyBase64=Yg=="];
     const watches = asks.map((query) => watch(`${query}&since=0`));
     for (const key of ["a", "b", "b/1", "c", "z"]) command([key, "1"]);
@@ -142,7 +142,7 @@ describeEachWay("GET /watch", () => {
     expect(await connection.until("id: 1\n\n")).to.include("Balsa-Revision: 1\r\n");
   });
 
-  it("refuses what is wrong with 400", async () => {
+  it("rejects invalid requests with 400", async () => {
     const queries = [
       ...["", "since=1", "key=", "key=a&prefix=b", "prefix=a&end=b", "start=b&end=a", "start=a&end=a", "key=a&since=x"],
       ...["key=a&since=-1", "key=a&keyBase64=YQ==", "keyBase64=*", "key=a&prev=maybe", "key=a&limit=1"],
@@ -159,7 +159,7 @@ describeEachWay("GET /watch", () => {
     expect((await ask(node.port, "POST", "/watch?key=a")).status).to.equal(405);
   });
 
-  it("answers 410 from what is compacted, and begins right at it", async () => {
+  it("responds with 410 below the compacted revision, and can start exactly at it", async () => {
     for (const value of ["1", "2", "3"]) command(["a", value], ["b", value]);
     history.compactedRevision = 2;
     const since = await ask(node.port, "GET", "/watch?prefix=&since=1");
@@ -169,7 +169,7 @@ describeEachWay("GET /watch", () => {
     await watch("prefix=&since=2").until("id: 3\nevent");
   });
 
-  it("answers HEAD without a stream, and HTTP/1.0 without chunks", async () => {
+  it("serves HEAD without a stream, and HTTP/1.0 without chunks", async () => {
     const reply = await ask(node.port, "HEAD", "/watch?key=a");
     expect([reply.status, reply.headers["content-type"]]).to.deep.equal([200, "text/event-stream"]);
     expect(reply.body.length).to.equal(0);
@@ -191,7 +191,7 @@ describeEachWay("GET /watch", () => {
     expect(refused).to.match(/^HTTP\/1\.1 403 /);
   });
 
-  it("is counted, and forgotten when its client goes", async () => {
+  it("is counted, and released when its client disconnects", async () => {
     const connection = watch("key=a&since=0");
     command(["a", "1"]);
     await connection.until("event: put");
@@ -206,7 +206,7 @@ describeEachWay("GET /watch", () => {
     while (left > 0) left = await metric("balsa_watchers");
   });
 
-  it("gives every change to a client that has closed its half of the connection", async () => {
+  it("delivers every change to a client that has half-closed the connection", async () => {
     const connection = watch("key=a&since=0");
     await connection.until("id: 0\n\n");
     connection.socket.end();
@@ -216,7 +216,7 @@ describeEachWay("GET /watch", () => {
     await connection.until("event: put", 2);
   });
 
-  it("ends when the node's state is older than the watch allows, and begins at no such node", async () => {
+  it("ends when the node's state is older than the watch allows, and does not start on such a node", async () => {
     node.hearLeader();
     const [bounded, plain] = [watch("key=a&since=0&max-age=1h"), watch("key=a&since=0")];
     for (const one of [bounded, plain]) await one.until("id: 0\n\n");
@@ -227,18 +227,19 @@ describeEachWay("GET /watch", () => {
     expect((await ask(node.port, "GET", "/watch?key=a&max-age=2s")).status).to.equal(400);
   });
 
-  it("gives signs of life well within the age that the watch allows", async () => {
+  it("sends progress events well within the watch's maximum age", async () => {
     node.hearLeader();
     const clock = useFakeClock();
     const connection = watch("key=a&since=0&max-age=3s");
     await connection.until("event: progress");
-    // A watch with a write under way gets no sign. Over TLS, a write ends some turns after its bytes have left.
+    // A watch with a write in flight gets no progress event. Over TLS, a write completes a few event-loop iterations
+    // after its bytes are sent.
     await ask(node.port, "GET", "/livez");
     clock.tick(2_999);
     await connection.until("event: progress", 2);
   });
 
-  it("ends in order when the node stops", async () => {
+  it("ends cleanly when the node stops", async () => {
     const connection = watch("key=a&since=0");
     command(["a", "1"]);
     await connection.until("event: put");

@@ -43,7 +43,7 @@ describe("a backup file", () => {
     return "none";
   }
 
-  it("gives back what was put in", async () => {
+  it("round-trips its contents", async () => {
     writeFileSync(path, whole);
     const blocks: BackupBlock[] = [];
     const read = await readBackup(path, (block) => void blocks.push(block));
@@ -57,15 +57,15 @@ describe("a backup file", () => {
     ]);
   });
 
-  it("is refused wherever it is cut off", async () => {
+  it("is rejected wherever it is truncated", async () => {
     expect(await refusalOf(new Uint8Array(0))).to.equal("is empty");
     for (let bytes = 1; bytes < whole.length; bytes++)
       expect(await refusalOf(whole.subarray(0, bytes)), `${bytes} bytes`).to.match(
-        new RegExp(`^is not whole: it ends at byte ${bytes}\\b.* cut off`),
+        new RegExp(`^is incomplete: it ends at byte ${bytes}\\b.* cut off`),
       );
   });
 
-  it("is refused whichever byte is another one", async () => {
+  it("is rejected whichever byte is changed", async () => {
     for (let at = 0; at < whole.length; at++) {
       const flipped = Buffer.from(whole);
       flipped.writeUInt8(whole.readUInt8(at) ^ 0x10, at);
@@ -82,7 +82,7 @@ describe("a backup file", () => {
     );
   });
 
-  it("is refused when a whole block is missing, and when something follows its end", async () => {
+  it("is rejected when a whole block is missing, and when something follows its end", async () => {
     const encoder = new BackupEncoder();
     const [head, lost] = [encoder.head(header), encoder.keys(first)];
     const rest = whole.subarray(head.length + lost.length);
@@ -92,7 +92,7 @@ describe("a backup file", () => {
     );
   });
 
-  it("says what else a file is", async () => {
+  it("reports what a file is when it is not a backup", async () => {
     const text = whole.toString("latin1");
     const newer = Buffer.from(text.replace("balsa backup 1\n", "balsa backup 12\n"), "latin1");
     expect(await refusalOf(newer)).to.match(

@@ -31,7 +31,7 @@ describe("encode and decode", () => {
     expect(decodeUntrusted(encode(numbers), { ...defaultCodecLimits })).to.deep.equal(numbers);
   });
 
-  it("give byte strings as plain views of what was decoded, also of a Buffer", () => {
+  it("decode byte strings as plain views of the input, even of a Buffer", () => {
     const source = encode([new Uint8Array([1, 2, 3])]);
     for (const bytes of [source, Buffer.from(source)]) {
       for (const value of [decode(bytes), decodeUntrusted(bytes, limits)]) {
@@ -48,7 +48,7 @@ describe("encode and decode", () => {
     expect(encode(Buffer.from([1, 2]))).to.deep.equal(hex("420102"));
   });
 
-  it("give bytes in a buffer of their own, behind a prefix too", () => {
+  it("encode into a buffer of their own, also after a prefix", () => {
     const first = encode({ a: 1 });
     encode({ b: 2 });
     expect(first.buffer.byteLength).to.equal(first.byteLength);
@@ -60,7 +60,7 @@ describe("encode and decode", () => {
 });
 
 describe("decodeUntrusted", () => {
-  it("takes what encode writes", () => {
+  it("accepts what encode writes", () => {
     const value = { a: [1, -1, 1.5, true, null], b: "é", c: { d: 2 ** 40 } };
     expect(decodeUntrusted(encode(value), { depthMax: 2, itemsMax: 14, textBytesMax: 2 })).to.deep.equal(value);
   });
@@ -97,7 +97,7 @@ describe("decodeUntrusted", () => {
     ["a stop code", "81ff", "a simple value or a float of another width", 1],
   ];
   for (const [name, bytes, what, offset] of refused) {
-    it(`refuses ${name}`, () => {
+    it(`rejects ${name}`, () => {
       expect(refusalOf(hex(bytes))).to.include({ what, offset });
     });
   }
@@ -112,7 +112,7 @@ describe("decodeUntrusted", () => {
     expect((value as { a?: unknown }).a).to.equal(undefined);
   });
 
-  it("looks at 100 KB that would be a bignum, and at 16 MiB of depth, without building anything", () => {
+  it("inspects a 100 KB bignum and 16 MiB of nesting without building any value", () => {
     const bignum = new Uint8Array(100_005);
     bignum.set([0xc2, 0x5a, 0, 1, 0x86, 0xa0]);
     expect(refusalOf(bignum, defaultCodecLimits).what).to.equal("a tag");

@@ -1,7 +1,7 @@
 /**
  * @module
- * The positional array that stands for a command, for the general encoder: what `encodeCommand` is held against. And
- * commands at random, of all kinds, with numbers and lengths around every width of a head.
+ * A reference for `encodeCommand`: each command as a positional array for the generic encoder. Also generates random
+ * commands of all kinds, with numbers and lengths around every CBOR head width.
  */
 
 import fc from "fast-check";

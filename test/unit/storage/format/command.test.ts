@@ -63,7 +63,7 @@ const transaction: Command = {
 };
 
 describe("commands as bytes", () => {
-  it("are those of the general encoder, for every operation, and come back as they went", () => {
+  it("match the generic encoder for every operation, and round-trip", () => {
     fc.assert(
       fc.property(anyCommand, (command) => {
         const encoded = encodeCommand(command);
@@ -79,14 +79,14 @@ describe("commands as bytes", () => {
     expect(hex(encodeCommand(transaction))).to.equal(hex(encode(wireOf(transaction))));
   });
 
-  it("are bytes that no later command changes", () => {
+  it("are not changed by encoding later commands", () => {
     const first = encodeCommand(put);
     const before = hex(first);
     encodeCommand(transaction);
     expect(hex(first)).to.equal(before);
   });
 
-  it("keep what is longer than any command before", () => {
+  it("hold a command that is longer than any before", () => {
     const value = new Uint8Array(3_000_000).fill(7);
     const command: Command = { ...put, operation: { ...put.operation, value } as Command["operation"] };
     const encoded = encodeCommand(command);
@@ -94,7 +94,7 @@ describe("commands as bytes", () => {
     expect(hex(encodeCommand(put))).to.equal(hex(encode(wireOf(put))));
   });
 
-  it("are not made of numbers that would not come back", () => {
+  it("are not encoded from numbers that would not round-trip", () => {
     for (const revision of [-1, 1.5, 2 ** 53, Number.NaN])
       expect(() => encodeCommand({ ...put, operation: { kind: "compact", revision } })).to.throw(AssertionError);
     expect(decodeCommand(encodeCommand(put))).to.deep.equal(put);
@@ -110,8 +110,8 @@ describe("commands as bytes", () => {
   });
 });
 
-describe("bytes that are no command", () => {
-  it("are refused when cut at any byte, and with one too many", () => {
+describe("bytes that are not a command", () => {
+  it("are rejected when cut at any byte, and with one too many", () => {
     for (const encoded of [put, transaction].map(encodeCommand)) {
       for (let end = 0; end < encoded.length; end += 1)
         expect(() => decodeCommand(encoded.subarray(0, end)), `cut at ${end}`).to.throw(CommandFormatError);
@@ -119,7 +119,7 @@ describe("bytes that are no command", () => {
     }
   });
 
-  it("are refused with an item of another kind at any place", () => {
+  it("are rejected with an item of the wrong kind at any position", () => {
     const strangers = {
       text: "text",
       bytes: bytes("b"),
@@ -156,7 +156,7 @@ describe("bytes that are no command", () => {
     ]);
   });
 
-  it("are, with any byte changed, refused or what the general decoder reads too", () => {
+  it("are, with any byte changed, either rejected or read as the generic decoder does", () => {
     const byte = fc.integer({ min: 0, max: 255 });
     fc.assert(
       fc.property(
@@ -193,7 +193,7 @@ describe("bytes that are no command", () => {
     expect(() => decodeCommand(Uint8Array.from([0x9f, 2, ...rest, 0xff]))).to.throw(CommandFormatError);
   });
 
-  it("are refused when a length is beyond their end", () => {
+  it("are rejected when a length is beyond their end", () => {
     const encoded = encodeCommand(put);
     const keyAt = hex(encoded).indexOf("416b") / 2;
     for (const head of [[0x42], [0x57], [0x58, 0xff], [0x5a, 0xff, 0xff, 0xff, 0xff], [0x5b, 0, 0, 0, 1, 0, 0, 0, 0]]) {
@@ -327,19 +327,19 @@ describe("bytes that are no command", () => {
     ],
   ];
   for (const [what, wrong, message] of refused)
-    it(`are refused for ${what}`, () => {
+    it(`are rejected for ${what}`, () => {
       expect(refusal(encode(wrong))).to.equal(message);
     });
 });
 
-/** A transaction in a transaction, so many deep. */
+/** Transactions nested `depth` levels deep. */
 function nested(depth: number): unknown[] {
   return [[], depth === 0 ? [] : [[6, nested(depth - 1)]], []];
 }
 
 type Path = readonly number[];
 
-/** The places of all items within each other that are not bytes' own. */
+/** The paths of all nested items, without descending into byte strings. */
 function pathsOf(item: unknown): Path[] {
   if (!Array.isArray(item)) return [];
   return item.flatMap((inner: unknown, at): Path[] => [[at], ...pathsOf(inner).map((path) => [at, ...path])]);

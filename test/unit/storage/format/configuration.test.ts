@@ -31,7 +31,7 @@ function refusal(value: unknown): string {
 }
 
 describe("a configuration on the wire", () => {
-  it("comes back as it was, empty or joint", () => {
+  it("round-trips, empty or joint", () => {
     const joint = {
       voters: ["a", "b"],
       votersOutgoing: ["b", "c"],
@@ -63,19 +63,19 @@ describe("a configuration on the wire", () => {
     expect(() => parseConfigurationChange(overWire(removal({ revokes: 1 })))).to.throw(CodecError);
   });
 
-  it("has the form of older releases while the cluster is at the first level", () => {
+  it("has the format of older releases at cluster version 1", () => {
     expect(configurationToWire(emptyConfiguration)).to.deep.equal([[], [], [], [], false, []]);
     expect(configurationToWire({ ...emptyConfiguration, level: 2 })).to.deep.equal([[], [], [], [], false, [], 2]);
   });
 
-  it("is raised to a level by a change of its own", () => {
+  it("is raised to a cluster version by a change of its own", () => {
     const change = { steps: [], transition: "auto", level: 3 } as const;
     expect(parseConfigurationChange(overWire(change))).to.deep.equal(change);
     const { level: _, ...older } = change;
     expect(parseConfigurationChange(overWire(older))).to.deep.equal(older);
   });
 
-  it("is refused when its lists and members do not agree", () => {
+  it("is rejected when its lists and members do not agree", () => {
     const disagree = "members are not those that the lists name";
     expect(refusal([["a"], [], [], [], false, []])).to.equal(disagree);
     expect(refusal([[], [], [], [], false, [["a", ...row]]])).to.equal(disagree);
@@ -90,7 +90,7 @@ describe("a configuration on the wire", () => {
 });
 
 describe("isNodeId", () => {
-  it("takes 1 to 64 letters, digits, dots, underscores and dashes, and no name that every object has", () => {
+  it("accepts 1 to 64 letters, digits, dots, underscores and dashes, and no name that every object has", () => {
     for (const id of ["n1", "a.b_c-D", "-", "n".repeat(64)]) expect(isNodeId(id)).to.equal(true);
     for (const id of ["", "a b", "é", "a\n", "n".repeat(65), "__proto__", "toString", "constructor", 1, null]) {
       expect(isNodeId(id)).to.equal(false);

@@ -68,13 +68,13 @@ describe("entriesFromPeer", () => {
     expect(entriesFromPeer(nothing, 5, defaultEntryLimits)).to.deep.equal([]);
   });
 
-  it("gives commands as views of the packed bytes", () => {
+  it("returns commands as views of the packed bytes", () => {
     const packed = encodeEntries(entries);
     const [, entry] = entriesFromPeer(packed, 5, defaultEntryLimits);
     expect(entry?.kind === "command" ? entry.command.buffer : undefined).to.equal(packed.buffer);
   });
 
-  it("refuses a run cut at any byte, and one byte too many", () => {
+  it("rejects a run cut at any byte, and one byte too many", () => {
     const packed = encodeEntries(entries.filter(({ index }) => index !== 7));
     for (let end = 1; end < packed.byteLength; end += 1) {
       expect(() => entriesFromPeer(packed.slice(0, end), 5, defaultEntryLimits)).to.throw(CodecError);
@@ -127,12 +127,12 @@ describe("entriesFromPeer", () => {
     ],
   ];
   for (const [name, value, what] of refused) {
-    it(`refuses ${name}`, () => {
+    it(`rejects ${name}`, () => {
       expect(refusal(value)).to.equal(what);
     });
   }
 
-  it("refuses indices above 2^53", () => {
+  it("rejects indices above 2^53", () => {
     const packed = encodeEntries([{ kind: "noop", term: 1, index: 1, time: 0 }]);
     expect(refusalOfBytes(packed, Number.MAX_SAFE_INTEGER)).to.equal("an index above 2^53");
   });
@@ -169,7 +169,7 @@ describe("a packed run", () => {
   );
   const run = array(tuple(whole, whole, integer({ min: 0, max: 2 }), payload), { minLength: 1, maxLength: 300 });
 
-  it("has the bytes that the general encoder gives it, and is read back as the general decoder does", () => {
+  it("matches the generic encoder and decoder", () => {
     assertThat(
       property(run, (packed: PackedEntry[]) => {
         const bytes = encodePacked(packed);
@@ -180,7 +180,7 @@ describe("a packed run", () => {
     );
   });
 
-  it("has the same bytes behind those that are left to the caller", () => {
+  it("has the same bytes after a prefix reserved for the caller", () => {
     const packed: PackedEntry[] = [[3, 2 ** 40, 0, Buffer.from("command")]];
     for (const prefixBytes of [0, 1, 25]) {
       const bytes = encodePackedBehind(prefixBytes, packed);
@@ -189,7 +189,7 @@ describe("a packed run", () => {
     }
   });
 
-  it("is no bytes for no entries", () => {
+  it("is empty for no entries", () => {
     expect(encodePacked([])).to.have.length(0);
     expect(decodePacked(new Uint8Array(0))).to.deep.equal([]);
   });

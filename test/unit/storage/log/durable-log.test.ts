@@ -38,7 +38,7 @@ function logOn({ files, file }: Disk, storage: LogStorage = new SegmentLog(files
   return new DurableLog(storage, new Watermark(file, options), "memory");
 }
 
-/** A log whose write stops half-way: with its bytes on disk, or without. */
+/** Crashes during a write, with or without its bytes on disk. */
 async function crashDuring(disk: Disk, write: Parameters<LogStorage["write"]>[0], isWritten: boolean): Promise<void> {
   const storage = new SegmentLog(disk.files);
   const reached = new Promise<void>((resolve) => {
@@ -53,7 +53,7 @@ async function crashDuring(disk: Disk, write: Parameters<LogStorage["write"]>[0]
   await log.open();
   void log.write(write);
   await reached;
-  // The power goes: of the watermark only what is synced stays.
+  // Power cut: only the synced part of the watermark survives.
   disk.file.bytes = disk.file.synced;
 }
 
@@ -95,7 +95,7 @@ describe("the log with its watermark", () => {
     for (const [operation, words] of [
       [append(1, commands(1, 3), { currentTerm: 3, votedFor: "n2" }), "it knows term 3, 4 was durable"],
       [append(1, commands(1, 3), { currentTerm: 4, votedFor: "n3" }), "its vote of term 4 is n3, one for n2"],
-      [append(1, commands(1, 3), { currentTerm: 4, votedFor: null }), "its vote of term 4 is for nobody, one for n2"],
+      [append(1, commands(1, 3), { currentTerm: 4, votedFor: null }), "its vote of term 4 is missing, one for n2"],
       [append(1, commands(2, 3), { currentTerm: 4, votedFor: "n2" }), "its entry 3 is of term 2, one of term 1"],
     ] as const) {
       const files = new MemoryLogFiles();
@@ -124,7 +124,7 @@ describe("the log with its watermark", () => {
       await log.close();
     });
 
-  it("answers for what it found above the watermark at the start, too", async () => {
+  it("also protects the entries that it found above the watermark at startup", async () => {
     const disk = newDisk();
     const log = logOn(disk);
     await log.open();
@@ -134,7 +134,7 @@ describe("the log with its watermark", () => {
     const before = disk.files.copy();
     await crashDuring(disk, [append(5, commands(1, 1))], true);
     expect((await logOn(disk).open()).last).to.deep.equal({ index: 5, term: 1 });
-    // Raft may have acknowledged entry 5 since. The power goes, and with it that entry.
+    // Raft may have acknowledged entry 5 since. A power cut now loses that entry.
     disk.file.bytes = disk.file.synced;
     expect((await rejection(() => logOn({ ...disk, files: before }).open())).message).to.contain(
       "it ends at 4, entry 5 was durable",
@@ -163,7 +163,7 @@ describe("the log with its watermark", () => {
       ["a reset to above the end", { kind: "reset" as const, snapshot: snapshotAt(60, 4) }],
       ["more entries", append(11, commands(4, 5))],
     ] as const) {
-      it(`starts again when the power goes ${moment} the batch of ${name} is written, before the watermark`, async () => {
+      it(`starts again after a power cut ${moment} the batch of ${name} is written, before the watermark`, async () => {
         const disk = newDisk();
         const log = logOn(disk);
         await log.open();
@@ -178,7 +178,7 @@ describe("the log with its watermark", () => {
     }
   }
 
-  it("syncs the watermark before it answers a change of term or vote, and not for entries", async () => {
+  it("syncs the watermark before it acknowledges a change of term or vote, but not for entries", async () => {
     const disk = newDisk();
     const log = logOn(disk);
     await log.open();
@@ -203,7 +203,7 @@ describe("the log with its watermark", () => {
     await log.close();
   });
 
-  it("notices on a disk that its files are gone, without making new ones of it", async () => {
+  it("detects on a real disk that its files are gone, and creates no new ones", async () => {
     const directory = await makeTemporaryDirectory();
     const place = join(directory, "log");
     const make = () =>

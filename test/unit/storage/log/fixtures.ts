@@ -1,6 +1,6 @@
 /**
  * @module
- * What the tests of the log are made from: entries, operations, directories.
+ * Fixtures for the log tests: entries, operations and directories.
  */
 
 import { mkdtemp, realpath, rm } from "node:fs/promises";
@@ -29,7 +29,7 @@ export function commands(term: number, count: number): readonly PackedEntry[] {
   return Array.from({ length: count }, (_, position) => command(term, `command ${position} of term ${term}`));
 }
 
-/** An append of entries that ends the log. */
+/** An append whose entries form the end of the log. */
 export function append(
   firstIndex: number,
   entries: readonly PackedEntry[],
@@ -39,7 +39,7 @@ export function append(
   return { kind: "append", firstIndex, entries, hardState, term, lastIndex: firstIndex + entries.length - 1 };
 }
 
-/** Appends of `length` entries each, the last one of what is left: each is a record of its own. */
+/** Splits the entries into appends of at most `length` each. Each append is its own record. */
 export function appendsOf(length: number, firstIndex: number, entries: readonly PackedEntry[]): LogOperation[] {
   const operations: LogOperation[] = [];
   for (let from = 0; from < entries.length; from += length) {
@@ -67,7 +67,7 @@ export function texts(entries: readonly PackedEntry[]): readonly string[] {
   return entries.map(([, , , payload]) => Buffer.from(payload).toString());
 }
 
-/** The message of what `call` rejects with; fails when it does not. */
+/** The error that `call` rejects with. Fails if it does not reject. */
 export async function rejection(call: () => Promise<unknown>): Promise<Error> {
   try {
     await call();

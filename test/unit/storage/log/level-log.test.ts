@@ -8,7 +8,7 @@ import type { LogOperation } from "../../../../src/storage/log/log-storage.ts";
 import { makeTemporaryDirectory, rejection, removeDirectory } from "./fixtures.ts";
 import { unpackReleased } from "./released.ts";
 
-/** The life of the released log that counts. */
+/** The key prefix of the released log's live records. */
 const lane = 0x11;
 const hardStateKey = Buffer.from([0, 1]);
 const startKey = Buffer.from([0, 2]);
@@ -54,7 +54,7 @@ describe("a log in LevelDB", () => {
     return error.message;
   }
 
-  it("is read as what an empty one needs to be the same", async () => {
+  it("is read as the operations that recreate it in an empty log", async () => {
     const read = await operations();
     expect(read.map(({ kind }) => kind)).to.deep.equal([
       "reset",
@@ -65,12 +65,12 @@ describe("a log in LevelDB", () => {
     expect(read.at(-1)).to.include({ firstIndex: 39, lastIndex: 42, term: 4 });
   });
 
-  it("is nothing when it is new", async () => {
+  it("is empty when it is new", async () => {
     await change((level) => level.clear());
     expect(await operations()).to.deep.equal([]);
   });
 
-  it("is refused when a record is missing, cut off, or another's", async () => {
+  it("is rejected when a record is missing, truncated, or from another log", async () => {
     let record: Buffer = Buffer.alloc(0);
     await change(async (level) => {
       record = await level.get(recordKey(36));
@@ -87,7 +87,7 @@ describe("a log in LevelDB", () => {
     expect(await refusal()).to.contain("entry 39 does not verify: it is missing");
   });
 
-  it("is refused when its term and vote, or its start, are damaged or missing", async () => {
+  it("is rejected when its term and vote, or its start, are damaged or missing", async () => {
     for (const [key, words] of [
       [hardStateKey, "the row of term and vote"],
       [startKey, "the row of the log's start"],

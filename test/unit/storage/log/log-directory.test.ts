@@ -29,7 +29,7 @@ describe("the directory of a log", () => {
     readonly entries: readonly string[];
   }
 
-  /** As a node does it; adds the entries named. */
+  /** Opens the log as a node does, and appends the given entries. */
   async function run(...more: readonly string[]): Promise<Opened> {
     const { files, release } = await openLogDirectory(directory, root);
     try {
@@ -53,7 +53,7 @@ describe("the directory of a log", () => {
     return (JSON.parse(await readFile(join(root, "identity.json"), "utf8")) as { formatVersion: number }).formatVersion;
   }
 
-  it("holds segments and a lock, and is one process's at a time", async () => {
+  it("holds segments and a lock, and is open in one process at a time", async () => {
     const identity = { ...releasedIdentity, begin: { kind: "bootstrap" } } as const;
     await writeIdentity(await openDataDirectory(root, releasedIdentity), identity);
     expect((await run("first")).entries).to.deep.equal([]);
@@ -66,17 +66,17 @@ describe("the directory of a log", () => {
     expect((await run()).entries).to.deep.equal(["first"]);
   });
 
-  it("opens also when what holds its lock is damaged", async () => {
+  it("opens even if its lock files are damaged", async () => {
     await unpackReleased(root);
     await run();
     for (const name of await readdir(join(directory, "in-use"))) await writeFile(join(directory, "in-use", name), "x");
     expect((await run()).entries).to.deep.equal(releasedTexts);
   });
 
-  describe("of the release that kept it in LevelDB", () => {
+  describe("from the release that stored it in LevelDB", () => {
     beforeEach(() => unpackReleased(root));
 
-    it("is carried over whole, and its old files go", async () => {
+    it("is migrated completely, and its old files are removed", async () => {
       expect(await formatVersion()).to.equal(1);
       const { contents, entries } = await run("next");
       expect(contents).to.deep.include(releasedContents);
@@ -88,7 +88,7 @@ describe("the directory of a log", () => {
       expect((await run()).entries).to.deep.equal([...releasedTexts, "next"]);
     });
 
-    it("is carried over anew after a crash on the way, whatever that has left", async () => {
+    it("is migrated again after a crash during migration, whatever that left behind", async () => {
       await run("later");
       const segments = join(directory, "segments");
       const [name = ""] = await readdir(segments);
@@ -105,7 +105,7 @@ describe("the directory of a log", () => {
       }
     });
 
-    it("is done with once it has been carried over, also when a crash has left some of its files", async () => {
+    it("is not migrated twice, even if a crash left some of its old files", async () => {
       const old = await readdir(directory);
       for (const left of [old, ["LOCK"], ["LOCK", "CURRENT"], old.filter((name) => name !== "CURRENT")]) {
         await rm(root, { recursive: true });
@@ -118,7 +118,7 @@ describe("the directory of a log", () => {
       }
     });
 
-    it("is refused and stays as it is when it does not verify", async () => {
+    it("is rejected and left unchanged if it does not verify", async () => {
       const [table = ""] = (await readdir(directory)).filter((name) => name.endsWith(".ldb")).slice(-1);
       const bytes = await readFile(join(directory, table));
       const at = bytes.indexOf("entry 41");
@@ -137,7 +137,7 @@ describe("the directory of a log", () => {
       expect((await run()).entries).to.deep.equal(releasedTexts);
     });
 
-    it("is not begun anew when its files are gone", async () => {
+    it("does not start empty when its files are gone", async () => {
       await rm(directory, { recursive: true });
       for (let attempt = 0; attempt < 2; attempt += 1) {
         expect((await rejection(() => run())).message).to.contain("this log has lost acknowledged entries");

@@ -10,7 +10,7 @@ export class MemoryLogFiles implements LogFiles {
   /** By name. */
   readonly files: Map<string, Buffer> = new Map();
 
-  /** As they are now: what is written afterwards is not in the copy. */
+  /** An independent copy: later writes do not affect it. */
   copy(): MemoryLogFiles {
     const copy = new MemoryLogFiles();
     for (const [name, bytes] of this.files) copy.files.set(name, Buffer.from(bytes));

@@ -14,7 +14,7 @@ const startIndex = 10;
 
 const step = fc.record({
   kind: fc.constantFrom("append" as const, "append" as const, "drop" as const, "compact" as const),
-  /** Of an append: entries. Of the others: which record, and where in it, counted from the end. */
+  /** For an append, the number of entries. Otherwise a record and a position in it, counted from the end. */
   by: fc.integer({ min: 1, max: 6 }),
 });
 
@@ -24,8 +24,8 @@ function placesOf(records: readonly Place[]): RecordPlaces {
   return places;
 }
 
-describe("where the records of the log begin", () => {
-  it("is known of every entry, whatever is appended, dropped and compacted", () => {
+describe("the address of a log record", () => {
+  it("is known for every entry, whatever is appended, dropped and compacted", () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const places = new RecordPlaces(startIndex);
@@ -63,7 +63,7 @@ describe("where the records of the log begin", () => {
     );
   });
 
-  it("is known of no entry that no record holds", () => {
+  it("is unknown for an entry that no record holds", () => {
     const places = placesOf([
       { first: 11, last: 13, address: 1 },
       { first: 14, last: 14, address: 1 },
@@ -85,7 +85,7 @@ describe("where the records of the log begin", () => {
     expect([places.firstOf(2), places.firstAddress]).to.deep.equal([1, 5]);
   });
 
-  it("is settled for the last records, once they are written", () => {
+  it("is set for the last records once they are written", () => {
     const places = placesOf([
       { first: 1, last: 3, address: 10 },
       { first: 4, last: 4, address: Number.POSITIVE_INFINITY },

@@ -19,7 +19,7 @@ const before = firstLink({ index: 2 ** 33, term: 4, time: 77 });
 const entries = [command(4, "first", 78), command(4, ""), command(2 ** 35, "last", 2 ** 40)];
 
 describe("a record of the log", () => {
-  it("says what it was sealed from", () => {
+  it("decodes to what it was sealed from", () => {
     const record = sealRecord(before, entries);
     const run = openRecord(record);
     expect(run.firstIndex).to.equal(2 ** 33 + 1);
@@ -35,7 +35,7 @@ describe("a record of the log", () => {
     expect(chainHash).to.have.length(16);
   });
 
-  it("has the layout that its file says", () => {
+  it("has the documented layout", () => {
     const record = sealRecord(before, entries);
     expect(record[0]).to.equal(2);
     expect(record.readBigUInt64BE(1)).to.equal(2n ** 33n + 1n);
@@ -45,7 +45,7 @@ describe("a record of the log", () => {
     expect(record.subarray(9, 25)).to.deep.equal(checksum(hashed));
   });
 
-  it("verifies behind the record that it was sealed after, and behind no other", () => {
+  it("verifies only after the record that it is chained to", () => {
     const record = sealRecord(before, entries);
     const copy = Buffer.from(record);
     expect(findFault(before, record)).to.equal(null);
@@ -58,7 +58,7 @@ describe("a record of the log", () => {
     expect(record).to.deep.equal(copy);
   });
 
-  it("does not verify with any bit of it changed, or cut off anywhere", () => {
+  it("does not verify with any bit changed, or truncated anywhere", () => {
     const record = sealRecord(before, entries);
     for (let at = 0; at < record.byteLength; at += 1) {
       for (let bit = 0; bit < 8; bit += 1) {
@@ -70,7 +70,7 @@ describe("a record of the log", () => {
     }
   });
 
-  it("holds an entry at least", () => {
+  it("holds at least one entry", () => {
     expect(() => sealRecord(before, [])).to.throw(AssertionError);
     expect(findFaultAlone(1, sealRecord({ index: 0, chainHash: before.chainHash }, entries).subarray(0, 25))).to.equal(
       "it is cut off after 25 bytes",
@@ -78,20 +78,20 @@ describe("a record of the log", () => {
   });
 });
 
-describe("a run of entries among records", () => {
+describe("splitting entries into records", () => {
   const sized = (...lengths: readonly number[]): PackedEntry[] =>
     lengths.map((length) => command(1, "x".repeat(length)));
   const lengths = (run: readonly PackedEntry[]): number[][] =>
     splitRun(run).map((piece) => piece.map(([, , , payload]) => payload.byteLength));
 
-  it("is one record while it fits, itself and not a copy", () => {
+  it("keeps entries that fit in one record, without copying them", () => {
     const run = sized(1000, 2000);
     expect(splitRun(run)).to.have.length(1);
     expect(splitRun(run)[0]).to.equal(run);
     expect(splitRun([])).to.deep.equal([]);
   });
 
-  it("fills each record up to its bound, which no packed run exceeds", () => {
+  it("fills each record up to its limit, which no packed run exceeds", () => {
     const half = recordBytesMax / 2 - 25;
     expect(lengths(sized(half, half))).to.deep.equal([[half, half]]);
     expect(lengths(sized(half, half + 1, 5))).to.deep.equal([[half], [half + 1, 5]]);
@@ -103,7 +103,7 @@ describe("a run of entries among records", () => {
     for (const piece of pieces) expect(encodePacked(piece).byteLength).to.be.at.most(recordBytesMax);
   });
 
-  it("gives an entry that is larger than the bound a record of its own", () => {
+  it("gives an entry that exceeds the limit its own record", () => {
     const large = recordBytesMax + 1;
     expect(lengths(sized(5, large, 6, 7))).to.deep.equal([[5], [large], [6, 7]]);
     expect(lengths(sized(large))).to.deep.equal([[large]]);

@@ -1,7 +1,7 @@
 /**
  * @module
- * The directory of a node as commit 2e3d62e left it, without its state: a log of some lives, replaced tails and a
- * compaction, in LevelDB.
+ * A node's directory as commit 2e3d62e wrote it, without its state: a log in LevelDB with several resets, replaced
+ * tails and a compaction.
  */
 
 import { mkdir, readFile, writeFile } from "node:fs/promises";
@@ -14,7 +14,7 @@ const packed = new URL("../../../../../test/unit/storage/log/released-2e3d62e.js
 
 export const releasedIdentity: NodeIdentity = { nodeId: "n1", clusterId: "c1", incarnation: "ab".repeat(16) };
 
-/** What that build said of its log, but for its size. */
+/** The log contents that this build reported, without the size. */
 export const releasedContents: Omit<LogContents, "bytes"> = {
   hardState: { currentTerm: 4, votedFor: "n2" },
   snapshot: {

@@ -23,7 +23,7 @@ import { MemoryLogFiles } from "./memory-log-files.ts";
 const everything = { bytesMax: 1_000_000 };
 
 interface Ground {
-  /** Over the same bytes as before, as after a restart. */
+  /** Reopens the same bytes, as after a restart. */
   readonly files: () => LogFiles;
   readonly clear: () => Promise<void>;
 }
@@ -88,7 +88,7 @@ for (const [name, prepare] of [
       expect(await reopen()).to.deep.equal(empty);
     });
 
-    it("gives back after a restart what was written, with terms, times and vote", async () => {
+    it("returns after a restart what was written, with terms, times and vote", async () => {
       await log.open();
       await log.write([append(1, [command(1, "a", 5), command(1, "b", 6)], { currentTerm: 1, votedFor: "n1" })]);
       await log.write([append(3, [command(3, "c", 2 ** 40)], { currentTerm: 3, votedFor: null })]);
@@ -103,7 +103,7 @@ for (const [name, prepare] of [
       expect(texts(await log.read({ from: 1, to: 4, ...everything }))).to.deep.equal(["a", "b", "c"]);
     });
 
-    it("reads from the middle, at most the bytes asked for and at least one entry", async () => {
+    it("reads from the middle, at most the requested bytes and at least one entry", async () => {
       await log.open();
       await log.write([append(1, commands(1, 20))]);
       expect(texts(await log.read({ from: 7, to: 9, ...everything }))).to.deep.equal([
@@ -125,7 +125,7 @@ for (const [name, prepare] of [
       expect(texts(await log.read({ from: 3, to: 5, ...everything }))).to.deep.equal(["command 2 of term 1", "new"]);
     });
 
-    it("carries out operations of one write in order, later ones over earlier ones", async () => {
+    it("applies the operations of one write in order, later ones overriding earlier ones", async () => {
       await log.open();
       await log.write([
         append(1, commands(1, 5)),
@@ -143,7 +143,7 @@ for (const [name, prepare] of [
       ]);
     });
 
-    it("starts after what is compacted at once, and removes its segments later", async () => {
+    it("starts after the compacted entries at once, and removes their segments later", async () => {
       await log.open();
       for (let first = 1; first <= 2000; first += 10) await log.write([append(first, commands(1, 10))]);
       const before = (await files.open()).length;
@@ -158,7 +158,7 @@ for (const [name, prepare] of [
       expect((await reopen()).last).to.deep.equal({ index: 2000, term: 1 });
     });
 
-    it("goes on after everything is compacted", async () => {
+    it("continues after everything is compacted", async () => {
       await log.open();
       await log.write([append(1, commands(2, 3))]);
       await log.write([{ kind: "compact", index: 3, snapshot: snapshotAt(3, 2) }]);
@@ -169,7 +169,7 @@ for (const [name, prepare] of [
       expect(texts(await log.read({ from: 4, to: 5, ...everything }))).to.deep.equal(["next"]);
     });
 
-    it("believes nothing from before a reset, neither below nor above the snapshot", async () => {
+    it("ignores everything from before a reset, below and above the snapshot", async () => {
       await log.open();
       await log.write([append(1, commands(1, 2000), { currentTerm: 2, votedFor: "n1" })]);
       await log.write([{ kind: "reset", snapshot: snapshotAt(1000, 2) }]);
@@ -189,7 +189,7 @@ for (const [name, prepare] of [
       expect(texts(await log.read({ from: 1001, to: 1002, ...everything }))).to.deep.equal(["after"]);
     });
 
-    it("resets again and again, with files of old lives left lying", async () => {
+    it("resets repeatedly while files from before earlier resets remain", async () => {
       await log.open();
       for (let life = 1; life <= 30; life++) {
         await log.write([{ kind: "reset", snapshot: snapshotAt(life * 10, life) }]);
@@ -212,7 +212,7 @@ for (const [name, prepare] of [
       expect(opened.logStart).to.deep.equal({ index: 0, term: 0 });
     });
 
-    it("reads the log as it stood when asked, whatever is written meanwhile", async () => {
+    it("reads the log as of the request, whatever is written meanwhile", async () => {
       await log.open();
       await log.write([append(1, commands(1, 50))]);
       const read = log.read({ from: 40, to: 51, ...everything });
@@ -233,7 +233,7 @@ for (const [name, prepare] of [
       expect(none.bytes).to.equal(0);
     });
 
-    it("holds 64 KiB a record at most, or one entry: a longer append becomes several", async () => {
+    it("holds at most 64 KiB or one entry per record: a longer append becomes several", async () => {
       await log.open();
       const sizes = [30_000, 30_000, 30_000, 5, 100_000, 7, 60_000];
       const entries = sizes.map((size, at) => command(1, String(at).repeat(size)));
@@ -244,7 +244,7 @@ for (const [name, prepare] of [
       expect(read.map(([, , , payload]) => payload.byteLength)).to.deep.equal(sizes.slice(4));
     });
 
-    it("refuses what would leave a gap or forget a term", async () => {
+    it("rejects an operation that would leave a gap or forget a term", async () => {
       await log.open();
       await log.write([append(1, commands(5, 2), { currentTerm: 5, votedFor: "n1" })]);
       const other = new SegmentLog(new MemoryLogFiles());
@@ -256,8 +256,8 @@ for (const [name, prepare] of [
   });
 }
 
-describe("what the log asks of its files", () => {
-  /** Notes what is done, and holds the next write until it is released. */
+describe("the log's file I/O", () => {
+  /** Records all calls, and blocks the next write until it is released. */
   class WatchedFiles extends MemoryLogFiles {
     readonly done: string[] = [];
     held: Promise<void> | null = null;
@@ -295,7 +295,7 @@ describe("what the log asks of its files", () => {
     await log.open();
   });
 
-  it("is one write of a file that is there, and the next file before the last one is full", async () => {
+  it("is one write to an existing file, with the next file created before the last one is full", async () => {
     for (let index = 1; index <= 12; index += 1) await log.write([append(index, [command(1, "x".repeat(100))])]);
     expect(files.done).to.deep.equal([
       "create next of 1000",
@@ -320,12 +320,12 @@ describe("what the log asks of its files", () => {
     expect(files.done).to.deep.equal([]);
   });
 
-  it("is a file as large as the write that it begins with", async () => {
+  it("creates a file as large as its first write", async () => {
     const head = await log.write([append(1, [command(1, "x".repeat(20_000))])]);
     expect(files.size("0000000000000001.segment")).to.be.within(head.bytes, head.bytes + 300);
   });
 
-  it("is tried again when the next file could not be made ahead, and fails the write that needs it", async () => {
+  it("is retried when the next file could not be preallocated, and fails the write that needs it", async () => {
     files.create = () => Promise.reject(new StorageError("ENOSPC"));
     expect(await rejection(() => log.write([append(1, commands(1, 1))]))).to.be.instanceOf(StorageError);
     log = new SegmentLog(files, { firstBytes: 1000, bytesMax: 3000 });
@@ -339,7 +339,7 @@ describe("what the log asks of its files", () => {
     expect(files.done.at(-1)).to.equal("rename next to 0000000000000002.segment");
   });
 
-  it("is each byte once or twice when it opens, in pieces of bounded size, however long the log is", async () => {
+  it("reads each byte once or twice on opening, in bounded chunks, however long the log is", async () => {
     class CountedFiles extends MemoryLogFiles {
       bytes = 0;
       bytesMax = 0;
@@ -384,7 +384,7 @@ describe("what the log asks of its files", () => {
     { kind: "compact", index: 20, snapshot: snapshotAt(20, 1) },
     { kind: "reset", snapshot: snapshotAt(50, 2) },
   ] as const)
-    it(`removes nothing that a ${drop.kind} under way is only about to drop`, async () => {
+    it(`removes nothing that an in-flight ${drop.kind} is only about to drop`, async () => {
       for (let index = 1; index <= 20; index += 1) await log.write([append(index, [command(1, "x".repeat(200))])]);
       let release = (): void => undefined;
       files.held = new Promise((resolve) => {

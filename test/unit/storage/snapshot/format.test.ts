@@ -24,8 +24,8 @@ function changed(place: number, value: unknown): Uint8Array {
   return encode(whole.map((each, at) => (at === place ? value : each)));
 }
 
-describe("the head of a snapshot", () => {
-  it("gives back what it was made from", () => {
+describe("the header of a snapshot", () => {
+  it("survives a round trip", () => {
     const header = { metadata: metadataOf(meta), meta };
     const head = encodeHead(header);
     const bytes = headerBytesOf(head.subarray(0, fixedHeadBytes));
@@ -34,7 +34,7 @@ describe("the head of a snapshot", () => {
     expect(decodeHeader(encode(whole))).to.deep.equal(header);
   });
 
-  it("is refused when it is none, of another version, or longer than any", () => {
+  it("is rejected if it is not a header, has another version, or is too long", () => {
     const head = encodeHead({ metadata: metadataOf(meta), meta }).slice(0, fixedHeadBytes);
     const refusal = (change: (view: DataView) => void): (() => number) => {
       const other = head.slice();
@@ -80,12 +80,12 @@ describe("the head of a snapshot", () => {
     ["with a text for members", changed(3, { ...configuration, members: "n1" })],
   ];
   for (const [what, bytes] of wrong)
-    it(`is refused ${what}`, () => {
+    it(`is rejected ${what}`, () => {
       expect(() => decodeHeader(bytes)).to.throw(SnapshotFormatError);
     });
 });
 
-describe("the head of a block", () => {
+describe("the header of a block", () => {
   const head = { deflatedBytes: 17 * 2 ** 20, inflatedBytes: 18 * 2 ** 20, rows: 1, digest: new Uint8Array(16) };
 
   it("may describe the largest row, and nothing far beyond it", () => {
@@ -105,7 +105,7 @@ describe("the rows of a block", () => {
     { key: new Uint8Array(0), value: new Uint8Array(0) },
   ];
 
-  it("come back as they were, wherever the bytes lie", () => {
+  it("survive a round trip at any byte offset", () => {
     const packed = packRows(rows);
     const within = new Uint8Array(packed.byteLength + 10);
     within.set(packed, 5);
@@ -116,7 +116,7 @@ describe("the rows of a block", () => {
     expect(unpackRows(packRows([]))).to.deep.equal([]);
   });
 
-  it("are refused when they are cut off within one", () => {
+  it("are rejected if they are truncated within a row", () => {
     const packed = packRows(rows);
     const ends = new Map([0, 1, 2, 3, 4].map((count) => [packRows(rows.slice(0, count)).byteLength, count]));
     for (let length = 0; length <= packed.byteLength; length += 1) {

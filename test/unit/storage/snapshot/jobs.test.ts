@@ -13,10 +13,10 @@ for (const [name, open] of [
   ["in the pool", () => new PoolJobs(new URL("../../../../threads/job.cjs", import.meta.url).href)],
   ["on the calling thread", () => inlineJobs],
 ] as const)
-  describe(`the jobs of snapshots ${name}`, () => {
+  describe(`snapshot jobs ${name}`, () => {
     cleansUp();
 
-    it("give back what they deflated, and refuse it with a byte flipped", async () => {
+    it("inflate what they deflated, and reject it with a byte flipped", async () => {
       const jobs = open();
       cleanUp(() => jobs.close());
       const rows = [
@@ -38,7 +38,7 @@ for (const [name, open] of [
       expect(failure).to.be.instanceOf(Error);
     });
 
-    it("refuse a block that has another length than its head says", async () => {
+    it("reject a block whose length differs from its header", async () => {
       const jobs = open();
       cleanUp(() => jobs.close());
       const packed = packRows([{ key: Uint8Array.of(1), value: new Uint8Array(100) }]);
@@ -72,7 +72,7 @@ for (const [name, open] of [
 describe("a snapshot file whose length is damaged", () => {
   cleansUp();
 
-  it("is refused before memory is taken for what it says", async () => {
+  it("is rejected before memory is allocated for that length", async () => {
     const path = join(await temporaryDirectory(), "1-1.snap");
     const head = encodeHead({ metadata: metadataOf(emptyMeta), meta: emptyMeta });
     const block = new Uint8Array(100);
@@ -81,12 +81,12 @@ describe("a snapshot file whose length is damaged", () => {
     const before = process.memoryUsage().arrayBuffers;
     expect(inspectSnapshot(path)).to.deep.equal({
       header: null,
-      reason: "not a whole snapshot: a block has an impossible length, 4294967280 bytes",
+      reason: "not a valid snapshot: a block has an impossible length, 4294967280 bytes",
     });
     expect(process.memoryUsage().arrayBuffers - before).to.be.below(64 * 1024 * 1024);
   });
 
-  it("is missing when it is not there", async () => {
+  it("is reported as missing if it does not exist", async () => {
     const path = join(await temporaryDirectory(), "1-1.snap");
     expect(inspectSnapshot(path)).to.deep.equal({ header: null, reason: "it is missing" });
   });

@@ -1,7 +1,7 @@
 import type { Row } from "../../../../src/kv/rows/row.ts";
 import { PackedRows } from "../../../../src/storage/snapshot/format.ts";
 
-/** All of them in one piece. */
+/** Packs all rows into one buffer. */
 export function packRows(rows: readonly Row[]): Uint8Array<ArrayBuffer> {
   const packed = new PackedRows(0);
   for (const row of rows) packed.add(row);

@@ -21,17 +21,17 @@ async function made(): Promise<string> {
 
 const ignored = async (): Promise<void> => undefined;
 
-describe("a snapshot that is to be restored", () => {
+describe("restoring a snapshot", () => {
   cleansUp();
 
-  it("fails with its name when it is not there", async () => {
+  it("fails with the file's name if it is missing", async () => {
     const path = join(await temporaryDirectory(), "1-1.snap");
     const error = await rejection(() => restoreSnapshot(path, ignored, inlineJobs));
     expect(error).to.be.instanceOf(StorageError);
     expect(error.message).to.equal(`cannot read the snapshot ${path}: ENOENT`);
   });
 
-  it("fails when it is cut off anywhere, and never says where its state stands", async () => {
+  it("fails if the file is truncated anywhere", async () => {
     const path = await made();
     const file = await readFile(path);
     // The digest at its end was checked when the file was inspected.
@@ -58,7 +58,7 @@ describe("a snapshot that is to be restored", () => {
     expect(String(error.cause)).to.contain("the checksum of a block is wrong");
   });
 
-  it("fails as the storage does that it is written to", async () => {
+  it("fails with the error of the target storage", async () => {
     const path = await made();
     const failing = (): Promise<void> => Promise.reject(new StorageError("disk full"));
     expect((await rejection(() => restoreSnapshot(path, failing, inlineJobs))).message).to.equal("disk full");

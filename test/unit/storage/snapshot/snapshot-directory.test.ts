@@ -6,10 +6,10 @@ import { StorageError } from "../../../../src/base/errors/balsa-error.ts";
 import { SnapshotDirectory } from "../../../../src/storage/snapshot/snapshot-directory.ts";
 import { cleansUp, temporaryDirectory } from "../state/support.ts";
 
-describe("the directory of snapshots", () => {
+describe("the snapshot directory", () => {
   cleansUp();
 
-  it("removes what was not finished, and keeps the newest two", async () => {
+  it("removes unfinished files, and keeps the newest two", async () => {
     const path = await temporaryDirectory();
     await writeFile(join(path, "making-4-1"), "half");
     await writeFile(join(path, "incoming-4-1"), "half");
@@ -48,7 +48,7 @@ describe("the directory of snapshots", () => {
     expect((await readdir(again.path)).sort()).to.deep.equal(["30-1.snap", "35-1.snap", "36-1.received"]);
   });
 
-  it("removes what an earlier process received once the core begins, but for what has come again", async () => {
+  it("removes what an earlier process received once the core starts, unless it was received again", async () => {
     const path = await temporaryDirectory();
     for (const index of [5, 6, 7]) await writeFile(join(path, `${index}-1.received`), "old");
     const directory = await SnapshotDirectory.open(path);
@@ -91,7 +91,7 @@ describe("the directory of snapshots", () => {
     ]);
   });
 
-  it("lets its own go once a leader's has been taken on in its place", async () => {
+  it("removes its own snapshot once a leader's has replaced it", async () => {
     const directory = await SnapshotDirectory.open(await temporaryDirectory());
     const make = async (index: number): Promise<void> => {
       await writeFile(directory.makingPath({ index, term: 1 }), "own");
@@ -107,7 +107,7 @@ describe("the directory of snapshots", () => {
     expect((await directory.list()).map(({ index }) => index)).to.deep.equal([40, 30]);
   });
 
-  it("keeps the last four that wait, each counted once, and none of those that were overtaken", async () => {
+  it("keeps the last four received snapshots, each counted once, and no obsolete ones", async () => {
     const directory = await SnapshotDirectory.open(await temporaryDirectory());
     const receive = async (index: number): Promise<void> => {
       await writeFile(directory.incomingPath({ index, term: 1 }), "a leader's");
@@ -134,7 +134,7 @@ describe("the directory of snapshots", () => {
     expect(String(error)).to.contain(`cannot read the snapshot ${loop}: ELOOP`);
   });
 
-  it("reads chunks by offset, and says where the file ends", async () => {
+  it("reads chunks by offset, and reports the end of the file", async () => {
     const directory = await SnapshotDirectory.open(await temporaryDirectory());
     const id = { index: 3, term: 1 };
     await writeFile(directory.pathOf(id), "0123456789");

@@ -19,7 +19,7 @@ import { cleansUp, metadataOf, temporaryDirectory } from "../state/support.ts";
 const header = { metadata: metadataOf(emptyMeta), meta: emptyMeta };
 const isStopped = (): boolean => false;
 
-/** Gives so many pieces of one row each. */
+/** A state snapshot that yields `count` chunks of one row each. */
 function pieces(count: number, valueBytes = 1): StateSnapshot {
   const left: Row[] = Array.from({ length: count }, (_, at) => ({
     key: Uint8Array.of(1, at),
@@ -32,10 +32,10 @@ function pieces(count: number, valueBytes = 1): StateSnapshot {
   };
 }
 
-describe("making a snapshot file", () => {
+describe("writing a snapshot file", () => {
   cleansUp();
 
-  it("deflates a few blocks at once, in the memory of those before, and writes them in order", async () => {
+  it("deflates a few blocks at once, reusing earlier buffers, and writes them in order", async () => {
     const path = join(await temporaryDirectory(), "making");
     let inPool = 0;
     let mostInPool = 0;
@@ -75,7 +75,7 @@ describe("making a snapshot file", () => {
     }
   });
 
-  it("takes no block for rows that are not carried", async () => {
+  it("writes no block for rows that snapshots exclude", async () => {
     const directory = await temporaryDirectory();
     const empty = await writeSnapshot(join(directory, "a"), header, pieces(0), inlineJobs, isStopped);
     const uncarried = new MemoryStateStorage();
@@ -105,7 +105,7 @@ describe("making a snapshot file", () => {
     expect(ended).to.equal(begun);
   });
 
-  it("handles at once that a block fails while the next rows are read: else the whole thread would end", async () => {
+  it("handles a block's failure at once while the next rows are read, or the thread would exit", async () => {
     const path = join(await temporaryDirectory(), "making");
     const rows = pieces(2, blockBytesTarget);
     const slow: Pick<StateSnapshot, "next"> = {
@@ -128,14 +128,14 @@ describe("making a snapshot file", () => {
     }
   });
 
-  it("fails with a sentence where it cannot be written", async () => {
+  it("fails with a readable error if the file cannot be written", async () => {
     const path = join(await temporaryDirectory(), "missing", "making");
     const error = await rejection(() => writeSnapshot(path, header, pieces(1), inlineJobs, isStopped));
     expect(error).to.be.instanceOf(StorageError);
     expect(error.message).to.equal(`cannot write the snapshot ${path}: ENOENT`);
   });
 
-  it("fails as the state does that is read", async () => {
+  it("fails with the error of the state that it reads", async () => {
     const path = join(await temporaryDirectory(), "making");
     const rows = { ...pieces(0), next: () => Promise.reject(new StorageError("cannot read the state")) };
     const error = await rejection(() => writeSnapshot(path, header, rows, inlineJobs, isStopped));

@@ -10,7 +10,7 @@ function filled(keys: number): BloomFilter {
   return filter;
 }
 
-/** Of keys that were never added. */
+/** The fraction of keys that the filter reports although they were never added. */
 function shareTaken(filter: BloomFilter): number {
   const asked = 20_000;
   let taken = 0;
@@ -18,7 +18,7 @@ function shareTaken(filter: BloomFilter): number {
   return taken / asked;
 }
 
-describe("the filter of keys", () => {
+describe("the Bloom filter", () => {
   it("holds every key that was added, also when it has grown", () => {
     const filter = filled(400_000);
     for (let at = 0; at < 400_000; at++)
@@ -26,12 +26,12 @@ describe("the filter of keys", () => {
     expect(filter.size).to.be.within(390_000, 400_000);
   });
 
-  it("takes few others for one of them, however many it holds", () => {
+  it("has few false positives, however many keys it holds", () => {
     for (const keys of [1_000, 100_000, 300_000]) expect(shareTaken(filled(keys)), `${keys} keys`).to.be.below(0.02);
     expect(shareTaken(new BloomFilter())).to.equal(0);
   });
 
-  it("takes ten bits a key, and twice that at most", () => {
+  it("uses ten bits per key, and at most twice that", () => {
     for (const keys of [104_857, 300_000, 700_000]) {
       const { bytes: taken, size } = filled(keys);
       expect((taken * 8) / size, `${keys} keys`).to.be.within(9.9, 20.5);
@@ -46,7 +46,7 @@ describe("the filter of keys", () => {
 });
 
 describe("the hash of a key", () => {
-  it("sees every byte, and their order", () => {
+  it("depends on every byte, and on their order", () => {
     const keys = [[], [0], [0, 0], [1, 2], [2, 1], [255], [256 / 2, 0]].map((key) => Uint8Array.from(key));
     expect(new Set(keys.map(hashOfKey)).size).to.equal(keys.length);
   });

@@ -12,7 +12,7 @@ describe("CRC-32C", () => {
     ["nothing", new Uint8Array(0), 0],
   ];
   for (const [what, bytes, sum] of known)
-    it(`is that of the standard for ${what}`, () => {
+    it(`matches the standard for ${what}`, () => {
       expect(crc32c(bytes)).to.equal(sum);
     });
 });

@@ -12,10 +12,10 @@ for (const [name, open] of [
   ["memory", openMemory],
   ["LevelDB", openLevel],
 ] as const)
-  describe(`what a moment of the state in ${name} reads`, () => {
+  describe(`the row reads of a read view in ${name}`, () => {
     cleansUp();
 
-    it("looks at little of the history, wherever the changes of a key stand in it", async () => {
+    it("reads little of the history, wherever a key's changes are in it", async () => {
       const { storage, moment: openMoment } = await (await open())();
       let meta = emptyMeta;
       const putAll = async (...keys: readonly string[]): Promise<void> => {
@@ -38,7 +38,7 @@ for (const [name, open] of [
       await moment.close();
     });
 
-    it("looks back version by version while there are few, and asks for nothing else", async () => {
+    it("steps back version by version while there are few, and reads nothing else", async () => {
       const { storage, moment: openMoment } = await (await open())();
       let meta = emptyMeta;
       for (let version = 1; version <= 9; version += 1)
@@ -60,7 +60,7 @@ for (const [name, open] of [
       }
     });
 
-    it("goes straight to the newest changes for whoever follows them", async () => {
+    it("goes straight to the newest changes for a live watch", async () => {
       const { storage, moment: openMoment } = await (await open())();
       let meta = emptyMeta;
       for (let turn = 0; turn < 50; turn += 1) meta = (await apply(storage, meta, [put("a", "1")])).meta;
@@ -76,7 +76,7 @@ for (const [name, open] of [
       await moment.close();
     });
 
-    it("gives its rows in pieces, bounded in rows and in bytes, either way round", async () => {
+    it("returns rows in chunks, bounded in rows and bytes, in either order", async () => {
       const { storage, moment: openMoment } = await (await open())();
       const keys = Array.from({ length: 12 }, (_, at) => Uint8Array.of(0x62, at));
       await storage.write(keys.map((key) => ({ key, value: new Uint8Array(100 * 1024) })));
@@ -97,7 +97,7 @@ for (const [name, open] of [
       await rows.close();
     });
 
-    it("answers a transaction with all keys that it asks for, however often rows have to be read for it", async () => {
+    it("returns all keys of a transaction, however often rows have to be read for it", async () => {
       const { storage, moment: openMoment } = await (await open())();
       const names = Array.from({ length: 1000 }, (_, at) => `k${String(at).padStart(3, "0")}`);
       await apply(
@@ -120,7 +120,7 @@ for (const [name, open] of [
       await moment.close();
     });
 
-    it("stops looking once nobody wants to know", async () => {
+    it("stops reading once the request is cancelled", async () => {
       const { storage, moment: openMoment } = await (await open())();
       let meta = emptyMeta;
       for (let turn = 0; turn < 5; turn++) meta = (await apply(storage, meta, [put("a", "1")])).meta;
@@ -131,7 +131,7 @@ for (const [name, open] of [
       await moment.close();
     });
 
-    it("reads from its rows no more than it is asked for, and 256 at once", async () => {
+    it("reads no more rows than requested, and 256 at a time", async () => {
       const { storage, moment: openMoment } = await (await open())();
       await apply(
         storage,

@@ -1,6 +1,6 @@
 /**
  * @module
- * Moments of a state in memory and in LevelDB, and what they show in the words of the model.
+ * Read views of a state in memory and in LevelDB, and their contents in the model's form.
  */
 
 import { expect } from "chai";
@@ -30,7 +30,7 @@ export interface Kept {
 
 export const wanted = (): boolean => true;
 
-/** Rows of a moment, and what was done to read them. */
+/** A row view that counts its reads. */
 export class CountedMoment implements RowMoment {
   cursorReads = 0;
   openCursors = 0;
@@ -87,7 +87,7 @@ export async function openMemory(): Promise<() => Promise<Kept>> {
   };
 }
 
-/** Applies the log, cut into batches of these sizes. */
+/** Applies the log in batches of these sizes. */
 export async function fill(
   storage: StateStorage,
   log: readonly MachineEntry[],

@@ -58,7 +58,7 @@ describe("rows with a pending batch", () => {
     await fc.assert(property, { seed: 16, numRuns: 500 });
   });
 
-  it("lay nothing over a moment that has later batches already", async () => {
+  it("are not overlaid on a view that already has later batches", async () => {
     const written = new MemoryStateStorage();
     const pending = batchOf(1, [{ key, value: bytes("older") }]);
     await written.write(batchOf(2, [{ key, value: bytes("newer") }]).rows);
@@ -66,7 +66,7 @@ describe("rows with a pending batch", () => {
     expect(rows.moment().get(key)).to.deep.equal(bytes("newer"));
   });
 
-  it("load a batch once, and use it no longer than the board shows it", async () => {
+  it("load a batch once, and use it only while the shared counters list it", async () => {
     const written = new MemoryStateStorage();
     let [number, loads] = [1, 0];
     const load = (): RedoBatch => batchOf(number, [{ key, value: bytes(`load ${++loads}`) }]);

@@ -16,8 +16,8 @@ function get(rows: RecentRows, key: string): string | undefined {
   return row === undefined ? undefined : new TextDecoder().decode(row);
 }
 
-describe("the rows that were written last", () => {
-  it("are found, each as it was last, until newer ones take their place", () => {
+describe("recently written rows", () => {
+  it("are found with their latest value until newer rows evict them", () => {
     const rows = new RecentRows(ringBytes);
     expect(get(rows, "ka")).to.equal(undefined);
     set(rows, "ka", "1");
@@ -28,7 +28,7 @@ describe("the rows that were written last", () => {
     expect(get(rows, "kother-99")).to.equal("x".repeat(100));
   });
 
-  it("are not found once they went, or are too large to be kept", () => {
+  it("are not found once deleted, or if they are too large to cache", () => {
     const rows = new RecentRows(ringBytes);
     for (const after of [null, "x".repeat(5000)]) {
       set(rows, "ka", "1");
@@ -49,7 +49,7 @@ describe("the rows that were written last", () => {
     expect(rows.get(bytes("kb"), 7)).to.deep.equal(bytes("2"));
   });
 
-  it("share their places with three others", () => {
+  it("share their slots with three others", () => {
     const rows = new RecentRows(ringBytes);
     const hashes = [1, 2, 3, 4, 5].map((high) => high * 65_536);
     for (const hash of hashes) rows.set(bytes(`k${hash}`), hash, bytes("x"));
@@ -62,7 +62,7 @@ describe("the rows that were written last", () => {
     ]);
   });
 
-  it("are given as copies that outlive them", () => {
+  it("are returned as copies that outlive them", () => {
     const rows = new RecentRows(ringBytes);
     set(rows, "ka", "1");
     const given = rows.get(bytes("ka"), hashOfKey(bytes("ka")));
@@ -70,7 +70,7 @@ describe("the rows that were written last", () => {
     expect(given).to.deep.equal(bytes("1"));
   });
 
-  it("are never any but the last of their key, in any order of writes", () => {
+  it("are always the latest for their key, in any order of writes", () => {
     const write = fc.record({
       key: fc.nat({ max: 20 }).map((number) => `k${number}`),
       row: fc.option(fc.nat({ max: 4_200 }).map((length) => length)),

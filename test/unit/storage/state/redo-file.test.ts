@@ -25,7 +25,7 @@ function fileIn(directory: string): RedoFile {
 describe("the redo file", () => {
   cleansUp();
 
-  it("gives another handle the batch that was saved last, also a shorter one", async () => {
+  it("gives another handle the batch that was saved last, even a shorter one", async () => {
     const directory = await temporaryDirectory();
     const [writer, reader] = [fileIn(directory), fileIn(directory)];
     expect(reader.load()).to.equal(null);
@@ -37,7 +37,7 @@ describe("the redo file", () => {
     expect(first).to.deep.equal(batch);
   });
 
-  it("holds the largest batch that is said to fit", async () => {
+  it("holds the largest batch that its limit allows", async () => {
     const rowsOf = (valueBytes: number) => [{ key: bytes("k"), value: new Uint8Array(valueBytes).fill(7) }];
     expect(fitsRedo(rowsOf(redoBytesMax - 9), redoBytesMax)).to.equal(true);
     expect(fitsRedo(rowsOf(redoBytesMax - 8), redoBytesMax)).to.equal(false);
@@ -47,7 +47,7 @@ describe("the redo file", () => {
     expect(file.load()).to.deep.equal(largest);
   });
 
-  it("gives no batch if any byte is changed, or its end is missing", async () => {
+  it("returns no batch if any byte is changed, or its end is missing", async () => {
     const directory = await temporaryDirectory();
     const [file, path] = [fileIn(directory), join(directory, "redo")];
     file.save(batch);
@@ -63,7 +63,7 @@ describe("the redo file", () => {
     }
   });
 
-  it("names itself when it cannot be written or read", async () => {
+  it("reports its name when it cannot be written or read", async () => {
     const directory = await temporaryDirectory();
     await mkdir(join(directory, "redo"));
     expect(() => fileIn(directory).save(batch)).to.throw(StorageError, /cannot write the state in .*redo: EISDIR/);

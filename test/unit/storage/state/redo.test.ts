@@ -24,7 +24,7 @@ import {
   temporaryDirectory,
 } from "./support.ts";
 
-/** A state with `a` and `b`. A batch that changes the one and deletes the other is in its redo file alone. */
+/** A state with `a` and `b`. A batch that changes one and deletes the other exists only in its redo file. */
 async function withPendingBatch(changes: Partial<RedoBatch> = {}) {
   const home = await temporaryDirectory();
   const snapshots = await SnapshotDirectory.open(join(home, "snapshots"));
@@ -53,7 +53,7 @@ async function withPendingBatch(changes: Partial<RedoBatch> = {}) {
 describe("a batch that LevelDB does not have yet", () => {
   cleansUp();
 
-  it("is read by a view, by key and in a moment", async () => {
+  it("is read by key and through a read view", async () => {
     const { generations, opened, pending } = await withPendingBatch();
     cleanUp(() => generations.close(opened));
     const board = new Board(createBoardMemory());

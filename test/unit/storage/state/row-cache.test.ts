@@ -16,14 +16,14 @@ const limits: KnownRowsLimits = {
   recentBytes: 8192,
 };
 
-/** Rows in memory that remember what was asked of them. */
+/** In-memory rows that record their reads. */
 class AskedStorage extends MemoryStateStorage {
   readonly asked: string[] = [];
   filed = 0;
   scans = 0;
   /** Awaited before rows are written. */
   beforeWrite: () => Promise<void> = () => Promise.resolve();
-  /** Awaited before the keys are given. */
+  /** Awaited before the keys are returned. */
   gate: Promise<void> = Promise.resolve();
 
   override get(key: Uint8Array): Uint8Array | undefined {
@@ -61,7 +61,7 @@ function closedGate(): { readonly gate: Promise<void>; readonly open: () => void
 
 const keyOf = (name: string): Uint8Array => currentKey(bytes(name));
 
-describe("the rows that commands read", () => {
+describe("the row cache", () => {
   cleansUp();
   const failures: unknown[] = [];
   afterEach(() => void failures.splice(0));
@@ -72,7 +72,7 @@ describe("the rows that commands read", () => {
     return rows;
   }
 
-  it("are not asked of the disk when they surely are not there", async () => {
+  it("does not read the disk for keys that the filter rules out", async () => {
     const storage = new AskedStorage();
     await storage.write([change(keyOf("old"), "1"), change(sessionKey(bytes("s")), "2")]);
     const rows = known(storage);
@@ -86,7 +86,7 @@ describe("the rows that commands read", () => {
     expect(storage.asked).to.deep.equal(["kold", "ss", "m"]);
   });
 
-  it("are asked of the disk as long as their keys are being read", async () => {
+  it("reads the disk while the keys are being scanned", async () => {
     const storage = new AskedStorage();
     const { gate, open } = closedGate();
     storage.gate = gate;
@@ -95,7 +95,7 @@ describe("the rows that commands read", () => {
     expect(rows.get(keyOf("old"))).to.deep.equal(bytes("1"));
     expect(rows.get(keyOf("new"))).to.equal(undefined);
     expect(storage.asked).to.deep.equal(["kold", "knew"]);
-    // Written while the keys are being read, so that the reading may have passed it.
+    // Written during the key scan, which may already have passed it.
     await rows.write([change(keyOf("late"), "2")]);
     for (let at = 0; at < 100; at++) await rows.write([change(keyOf(`x${at}`), "x".repeat(100))]);
     open();
@@ -103,7 +103,7 @@ describe("the rows that commands read", () => {
     expect(rows.get(keyOf("late"))).to.deep.equal(bytes("2"));
   });
 
-  it("come from memory when they were written lately", async () => {
+  it("serves recently written rows from memory", async () => {
     const storage = new AskedStorage();
     const rows = known(storage);
     await rows.learnt();
@@ -114,7 +114,7 @@ describe("the rows that commands read", () => {
     expect(rows.get(keyOf("b"))).to.equal(undefined);
   });
 
-  it("stay in memory beside a large batch, which leaves nothing old there", async () => {
+  it("keeps its rows during a large batch, which leaves no stale row cached", async () => {
     const storage = new AskedStorage();
     const rows = known(storage);
     await rows.learnt();
@@ -125,7 +125,7 @@ describe("the rows that commands read", () => {
     expect(rows.get(keyOf("0"))).to.deep.equal(bytes("new"));
   });
 
-  it("are learnt anew when most of those that were learnt have gone", async () => {
+  it("rebuilds its filter when most scanned keys have been deleted", async () => {
     const storage = new AskedStorage();
     const rows = known(storage);
     await rows.learnt();
@@ -147,14 +147,14 @@ describe("the rows that commands read", () => {
     expect(rows.get(keyOf("stays"))).to.deep.equal(bytes("1"));
   });
 
-  it("are all learnt, also those that are being written meanwhile", async () => {
+  it("adds all keys to its filter, including those written during the scan", async () => {
     const storage = new AskedStorage();
     const rows = known(storage, { removedMin: 2 });
     await rows.learnt();
     const session = sessionKey(bytes("s"));
     const large = "x".repeat(5_000);
     await rows.write([change(session, "1")]);
-    // Two that are under way when a third begins to learn.
+    // Two writes are in flight when a third starts a key scan.
     const { gate, open } = closedGate();
     storage.beforeWrite = () => gate;
     const before = rows.write([change(session, null), change(session, null), change(keyOf("before"), large)]);
@@ -170,7 +170,7 @@ describe("the rows that commands read", () => {
     expect(storage.asked).to.deep.equal([]);
   });
 
-  it("leave nothing of a write behind once it is done", async () => {
+  it("retains nothing of a write once it is done", async () => {
     const storage = new AskedStorage();
     const rows = known(storage);
     const write = async (): Promise<WeakRef<object>> => {
@@ -186,7 +186,7 @@ describe("the rows that commands read", () => {
     expect(first.deref()).to.equal(undefined);
   });
 
-  it("are all asked of the disk where there are more than can be learnt", async () => {
+  it("reads every row from disk if there are too many keys to scan", async () => {
     const large = new AskedStorage();
     large.filed = 501;
     const many = new AskedStorage();
@@ -203,7 +203,7 @@ describe("the rows that commands read", () => {
     expect([large.scans, many.scans]).to.deep.equal([0, 2]);
   });
 
-  it("are asked of the disk when their keys cannot be read, and somebody is told", async () => {
+  it("reads the disk if the keys cannot be scanned, and reports the error", async () => {
     const storage = new AskedStorage();
     storage.gate = Promise.reject(new Error("EIO"));
     const rows = known(storage);
@@ -213,7 +213,7 @@ describe("the rows that commands read", () => {
     expect(storage.asked).to.deep.equal(["knew"]);
   });
 
-  it("are read no further once they are closed", async () => {
+  it("stops scanning once it is closed", async () => {
     const storage = new AskedStorage();
     const { gate, open } = closedGate();
     storage.gate = gate;
@@ -227,7 +227,7 @@ describe("the rows that commands read", () => {
     expect(failures).to.deep.equal([]);
   });
 
-  it("are those of the disk, whatever is written, kept or learnt", async () => {
+  it("returns the same rows as the disk, whatever is written, cached or scanned", async () => {
     const batch = fc.array(
       fc.tuple(fc.nat({ max: 30 }), fc.option(fc.oneof(fc.nat({ max: 600 }), fc.constant(5_000)))),
       { maxLength: 8 },
@@ -235,7 +235,7 @@ describe("the rows that commands read", () => {
     await fc.assert(
       fc.asyncProperty(fc.array(batch, { maxLength: 30 }), async (batches) => {
         const storage = new AskedStorage();
-        // So slow that keys which are being read meanwhile miss what is written.
+        // Slow enough that a concurrent key scan misses the write.
         storage.beforeWrite = () => new Promise((resolve) => setImmediate(() => setImmediate(resolve)));
         const rows = new KnownRows(storage, (cause) => failures.push(cause), { ...limits, removedMin: 3 });
         for (const each of batches) {
@@ -255,7 +255,7 @@ describe("the rows that commands read", () => {
     expect(failures).to.deep.equal([]);
   });
 
-  it("are learnt from LevelDB as an earlier process left them", async () => {
+  it("scans the keys that an earlier process left in LevelDB", async () => {
     const path = await temporaryDirectory();
     const before = await LevelStateStorage.open(path);
     const written = Array.from({ length: 10_000 }, (_, at) => change(keyOf(`key-${at}`), String(at)));

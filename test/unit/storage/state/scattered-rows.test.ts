@@ -4,7 +4,7 @@ import { LevelStateStorage } from "../../../../src/storage/state/level-state-sto
 import type { ScatteredScan } from "../../../../src/storage/state/scattered-rows.ts";
 import { cleansUp, cleanUp, temporaryDirectory } from "./support.ts";
 
-/** In order of groups, then of places. */
+/** Sorts by group, then by position. */
 function key(group: number, place: number): Uint8Array {
   return Uint8Array.of(0x61, group >> 8, group & 255, place >> 8, place & 255);
 }
@@ -30,7 +30,7 @@ describe("scans of scattered rows", () => {
     return group % 5 === 4 ? 2000 : group % 5;
   }
 
-  it("give all rows of each, whatever lies between them", async () => {
+  it("return all rows of each scan, whatever lies between them", async () => {
     const storage = await opened();
     for (const step of [1, 2, 3, 7]) {
       const groups = Array.from({ length: Math.ceil(50 / step) }, (_, at) => at * step);
@@ -46,7 +46,7 @@ describe("scans of scattered rows", () => {
     }
   });
 
-  it("say where a scan has more rows than were asked for, and go on with the next", async () => {
+  it("report that a scan has more rows than requested, and continue with the next", async () => {
     const storage = await opened();
     const found = await storage.readScattered([groupScan(3, 3), groupScan(4, 10), groupScan(6, 1)], 1e9);
     expect(found.map(({ rows, complete }) => [rows.length, complete])).to.deep.equal([
@@ -56,13 +56,13 @@ describe("scans of scattered rows", () => {
     ]);
   });
 
-  it("end once they have given so many bytes", async () => {
+  it("stop at the byte limit", async () => {
     const storage = await opened();
     const found = await storage.readScattered([groupScan(3), groupScan(4), groupScan(6)], 100);
     expect(found.map(({ rows }) => rows.length)).to.deep.equal([3, 2000]);
   });
 
-  it("are none when none are asked for", async () => {
+  it("return nothing for an empty list of scans", async () => {
     expect(await (await opened()).readScattered([], 100)).to.deep.equal([]);
   });
 });

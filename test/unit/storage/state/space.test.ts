@@ -21,7 +21,9 @@ function userKey(at: number): Uint8Array {
   return currentKey(bytes(`key ${String(at).padStart(5, "0")}`));
 }
 
-/** Some 24 MB of rows, beside a few that stay, in batches of a hundred; in files when it resolves. */
+/**
+ * Writes about 24 MB of rows and a few that stay, in batches of a hundred. They are in table files when this resolves.
+ */
 async function fill(storage: LevelStateStorage, keyOf: (at: number) => Uint8Array): Promise<void> {
   for (let first = 1; first <= chunks; first += 100) {
     const numbers = Array.from({ length: 100 }, (_, at) => first + at);
@@ -30,7 +32,7 @@ async function fill(storage: LevelStateStorage, keyOf: (at: number) => Uint8Arra
       { key: currentKey(bytes(`stays ${first}`)), value: bytes("here") },
     ]);
   }
-  // LevelDB moves all that is in memory to files first, whatever range is named.
+  // LevelDB first flushes its memtable, whatever range is given.
   await storage.reclaim(Uint8Array.of(0), Uint8Array.of(1));
 }
 
@@ -38,7 +40,7 @@ async function drop(storage: LevelStateStorage, keyOf: (at: number) => Uint8Arra
   await storage.write(Array.from({ length: chunks }, (_, at) => ({ key: keyOf(at + 1), value: null })));
 }
 
-/** Steps as long as there is more to do; gives how many, and how the last one ended. */
+/** Steps until no work is left. Returns the number of steps and the result of the last. */
 async function stepAll(space: DroppedSpace): Promise<{ steps: number; last: string }> {
   for (let steps = 1; ; steps++) {
     const last = await space.step();
@@ -51,7 +53,7 @@ async function expectWhatStays(storage: LevelStateStorage): Promise<void> {
   expect(await storage.read(range)).to.have.length(chunks / 100);
 }
 
-describe("the space of the dropped history", () => {
+describe("the space of dropped history", () => {
   cleansUp();
 
   async function opened(path: string): Promise<LevelStateStorage> {
@@ -60,7 +62,7 @@ describe("the space of the dropped history", () => {
     return storage;
   }
 
-  it("comes back in a store at rest, in pieces, and costs no row that stays", async () => {
+  it("is reclaimed in an idle store, in steps, without losing a live row", async () => {
     const path = await temporaryDirectory();
     const storage = await opened(path);
     await fill(storage, chunkKey);
@@ -76,7 +78,7 @@ describe("the space of the dropped history", () => {
     await expectWhatStays(storage);
   });
 
-  it("comes back after the snapshot that still shows it has ended", async () => {
+  it("is reclaimed once the snapshot that still sees it is closed", async () => {
     const path = await temporaryDirectory();
     const storage = await opened(path);
     await fill(storage, chunkKey);
@@ -90,7 +92,7 @@ describe("the space of the dropped history", () => {
     expect(await bytesIn(path)).to.be.lessThan(2_000_000);
   });
 
-  it("is left to LevelDB while much is written", async () => {
+  it("is left to LevelDB under heavy writes", async () => {
     const storage = await opened(await temporaryDirectory());
     const space = new DroppedSpace(storage, chunks + 1, bounds);
     await fill(storage, chunkKey);
@@ -103,7 +105,7 @@ describe("the space of the dropped history", () => {
 describe("the space of deleted keys", () => {
   cleansUp();
 
-  it("comes back with their rows when they were most of what was there, and not before", async () => {
+  it("is reclaimed with their rows once they were most of the data, and not before", async () => {
     const path = await temporaryDirectory();
     const storage = await LevelStateStorage.open(path);
     cleanUp(() => storage.close());
@@ -123,7 +125,7 @@ describe("the space of deleted keys", () => {
 });
 
 describe("a key between two others", () => {
-  it("is above the one and below the other, until there is none", () => {
+  it("is above the first and below the second, until none exists", () => {
     const key = fc.uint8Array({ minLength: 1, maxLength: 12 });
     fc.assert(
       fc.property(key, key, (one, other) => {

@@ -67,7 +67,7 @@ async function snapshotOf({ snapshots }: Home, storage: StateStorage, meta: Stat
 describe("generations of the state", () => {
   cleansUp();
 
-  it("begin empty, and continue where they were", async () => {
+  it("start empty, and continue where they were", async () => {
     const { generations, path, keeper } = await home();
     const first = await generations.open();
     expect(first.meta).to.deep.equal(emptyMeta);
@@ -98,7 +98,7 @@ describe("generations of the state", () => {
     expect(second).to.deep.include({ meta, warnings: [], generation: first.generation });
   });
 
-  it("are rebuilt empty when a batch is missing, and say so", async () => {
+  it("are rebuilt empty when a batch is missing, and report that", async () => {
     const { generations, path } = await home();
     const first = await generations.open();
     let { meta } = first;
@@ -192,7 +192,7 @@ describe("generations of the state", () => {
       expect(second.meta).to.deep.equal({ ...meta, batch: 1 });
     });
 
-  /** A generation that was made from a snapshot of several blocks, with a batch after it. It is closed. */
+  /** A closed generation, built from a snapshot of several blocks and followed by one batch. */
   async function restoredFrom(at: Home, values: number): Promise<{ readonly path: string; readonly keys: string[] }> {
     const first = await at.generations.open();
     const keys = Array.from({ length: values }, (_, number) => `key ${number}`);
@@ -202,7 +202,7 @@ describe("generations of the state", () => {
     const restored = await at.generations.buildFrom({ index: meta.appliedIndex, term: meta.appliedTerm });
     await at.generations.retire(first, restored.generation);
     await apply(restored.storage, restored.meta, [put("later", "1")]);
-    // LevelDB may still be making a table of its first journal.
+    // LevelDB may still be turning its first journal into a table.
     await until("one journal is left", async () => {
       return (await readdir(restored.path)).filter((name) => name.endsWith(".log")).length === 1 ? true : undefined;
     });
@@ -210,7 +210,7 @@ describe("generations of the state", () => {
     return { path: restored.path, keys };
   }
 
-  /** LevelDB opens after each of these, without the earlier rows and with the later ones. 16 values fill a memtable. */
+  /** After each of these, LevelDB opens with the later rows but without the earlier ones. 16 values fill a memtable. */
   const silentLosses: readonly (readonly [string, number, RegExp, (path: string) => Promise<void>])[] = [
     ["its journal has a flipped bit", 4, /\.log$/, flip],
     [
@@ -250,14 +250,14 @@ describe("generations of the state", () => {
     await at.generations.close(first);
     const old = String(first.generation);
 
-    // The directory was made, and half filled.
+    // The directory was created and half filled.
     await mkdir(join(at.path, "7"));
     await writeFile(join(at.path, "7", "000003.log"), "half");
     const unfinished = await at.generations.open();
     expect((await readdir(at.path)).sort()).to.deep.equal([old, "CURRENT"]);
     expect(unfinished.meta).to.deep.equal(meta);
 
-    // The new one counts already, the old one was not removed yet.
+    // The new generation is already current, and the old one is not yet removed.
     const id = { index: meta.appliedIndex, term: meta.appliedTerm };
     const next = await at.generations.buildFrom(id);
     expect((await readdir(at.path)).sort()).to.deep.equal([old, String(next.generation), "CURRENT"].sort());
@@ -270,7 +270,7 @@ describe("generations of the state", () => {
     await at.generations.close(reopened);
   });
 
-  it("are kept below any snapshot, and never made of one that only came from a leader", async () => {
+  it("are kept even if older than a snapshot, and never built from one that was only received from a leader", async () => {
     const at = await home();
     const first = await at.generations.open();
     const { meta: own } = await apply(first.storage, first.meta, [configurationEntry(), put("a", "1")]);
@@ -317,7 +317,7 @@ describe("generations of the state", () => {
 });
 
 describe("the numbered rows", () => {
-  it("reach back over two full memtables, also when every batch is the smallest there is", () => {
+  it("cover two full memtables, even if every batch has the minimum size", () => {
     const before = { ...emptyMeta, batch: batchRowsKept };
     const empty = { get: () => undefined };
     const readAhead = new ReadAhead();
@@ -332,7 +332,7 @@ describe("the numbered rows", () => {
 describe("the directories of generations", () => {
   cleansUp();
 
-  it("are counted on from the highest there ever was, whether it is still there or not", async () => {
+  it("are numbered on from the highest that ever existed, even if it was removed", async () => {
     const path = await temporaryDirectory();
     expect((await makeGeneration(path)).generation).to.equal(1);
     for (const name of ["10", "9", "2x", "x2", "notes"]) await mkdir(join(path, name));
@@ -350,7 +350,7 @@ describe("the directories of generations", () => {
 describe("the file that names the valid generation", () => {
   cleansUp();
 
-  it("fails with its name when it cannot be read: a state is not rebuilt for that", async () => {
+  it("fails with its name when it cannot be read, which does not cause a rebuild", async () => {
     const path = await temporaryDirectory();
     await mkdir(join(path, "CURRENT"));
     const error = await readCurrentGeneration(path).catch((reason: unknown) => reason);
@@ -358,7 +358,7 @@ describe("the file that names the valid generation", () => {
     expect(String(error)).to.contain(`cannot read ${join(path, "CURRENT")}: EISDIR`);
   });
 
-  it("is nothing when any byte of it is wrong", async () => {
+  it("is ignored if any byte of it is wrong", async () => {
     const path = await temporaryDirectory();
     expect(await readCurrentGeneration(path)).to.equal(null);
     await writeCurrentGeneration(path, 12);

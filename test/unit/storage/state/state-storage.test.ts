@@ -28,10 +28,10 @@ const storages: readonly (readonly [string, () => Promise<StateStorage>])[] = [
 ];
 
 for (const [name, open] of storages)
-  describe(`the storage of the state: ${name}`, () => {
+  describe(`the state storage: ${name}`, () => {
     cleansUp();
 
-    it("gives what was written last, and nothing of what was deleted", async () => {
+    it("returns the last written value, and nothing for a deleted row", async () => {
       const storage = await open();
       expect(storage.get(bytes("b"))).to.equal(undefined);
       await storage.write([row("b", "1"), row("c", "2"), row("d", "")]);
@@ -40,7 +40,7 @@ for (const [name, open] of storages)
       expect(storage.get(bytes("d"))?.byteLength).to.equal(0);
     });
 
-    it("takes large rows with small ones, and deletions among them", async () => {
+    it("accepts large rows together with small ones and deletions", async () => {
       const storage = await open();
       const [large, larger] = ["l".repeat(100_000), "m".repeat(1_000_000)];
       await storage.write([row("b", large), row("c", "1")]);
@@ -48,13 +48,13 @@ for (const [name, open] of storages)
       expect(words(await storage.read({ ...all, bytesMax: 10_000_000 }))).to.deep.equal([`c=${larger}`, "d=2"]);
     });
 
-    it("takes an empty batch", async () => {
+    it("accepts an empty batch", async () => {
       const storage = await open();
       await storage.write([]);
       expect(await storage.read(all)).to.deep.equal([]);
     });
 
-    it("reads ranges in order of bytes, up to either bound, one row at least", async () => {
+    it("reads ranges in byte order, up to either limit, with at least one row", async () => {
       const storage = await open();
       const keys = Array.from({ length: 50 }, (_, number) => Uint8Array.of(0x62, (number * 37) % 251));
       await storage.write(keys.map((key) => ({ key, value: new Uint8Array(100) })));
@@ -74,7 +74,7 @@ for (const [name, open] of storages)
       expect(await storage.read({ ...range, to: Uint8Array.of(0x62, read[40] ?? 0) })).to.have.length(40);
     });
 
-    it("gives the keys of a range in order", async () => {
+    it("returns the keys of a range in order", async () => {
       const storage = await open();
       await storage.write([row("d", "4"), row("b", "2"), row("c", "3"), row("y", "5")]);
       const keys: string[] = [];
@@ -83,7 +83,7 @@ for (const [name, open] of storages)
       expect(keys).to.deep.equal(["b", "c"]);
     });
 
-    it("gives many keys of a range, each once", async () => {
+    it("returns many keys of a range, each once", async () => {
       const storage = await open();
       const names = Array.from({ length: 9000 }, (_, at) => `b${String(at).padStart(4, "0")}`);
       await storage.write(names.map((name) => row(name, "")));
@@ -95,7 +95,7 @@ for (const [name, open] of storages)
       expect(keys).to.deep.equal(names);
     });
 
-    it("has snapshots that later writes do not reach", async () => {
+    it("has snapshots that later writes do not affect", async () => {
       const storage = await open();
       await storage.write([row("b", "1"), row("c", "2")]);
       const snapshot = storage.snapshot();
@@ -107,7 +107,7 @@ for (const [name, open] of storages)
       await snapshot.close();
     });
 
-    it("gives the rows of a snapshot in small pieces", async () => {
+    it("returns the rows of a snapshot in small chunks", async () => {
       const storage = await open();
       const names = Array.from({ length: 3000 }, (_, at) => `b${String(at).padStart(4, "0")}`);
       await storage.write(names.map((name) => row(name, "x".repeat(95))));
@@ -133,10 +133,10 @@ for (const [name, open] of storages)
     });
   });
 
-describe("the storage of the state in LevelDB", () => {
+describe("the state storage in LevelDB", () => {
   cleansUp();
 
-  it("has after reopening what was written before", async () => {
+  it("keeps its rows after reopening", async () => {
     const path = await temporaryDirectory();
     const first = await LevelStateStorage.open(path);
     await first.write([row("b", "1")]);
@@ -146,7 +146,7 @@ describe("the storage of the state in LevelDB", () => {
     expect(words(await second.read(all))).to.deep.equal(["b=1"]);
   });
 
-  /** A storage whose batches are written by `write`, which is told whether they are to be synced. */
+  /** A storage whose batches go through `write`, which is told whether to sync them. */
   async function openWatched(
     write: (sync: boolean | undefined, go: () => Promise<void>) => Promise<void>,
   ): Promise<LevelStateStorage> {
@@ -165,7 +165,7 @@ describe("the storage of the state in LevelDB", () => {
     return storage;
   }
 
-  it("writes nothing after a write that has failed, though the disk would take it again", async () => {
+  it("writes nothing after a failed write, even if the disk has recovered", async () => {
     let fails = true;
     const storage = await openWatched((_, go) => (fails ? Promise.reject(new Error("ENOSPC")) : go()));
     const failed = await storage.write([row("b", "1")]).catch((error: unknown) => error);
@@ -180,7 +180,7 @@ describe("the storage of the state in LevelDB", () => {
     expect(await storage.read(all)).to.deep.equal([]);
   });
 
-  it("syncs what is to outlive the machine, and nothing else", async () => {
+  it("syncs only the writes that must survive a power cut", async () => {
     const synced: unknown[] = [];
     const storage = await openWatched((sync, go) => {
       synced.push(sync);

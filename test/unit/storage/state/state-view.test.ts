@@ -34,7 +34,7 @@ function viewOn(storage: MemoryStateStorage, cells: Cells): RowStateView {
 }
 
 describe("the view of the state", () => {
-  it("gives each value with a revision at which it was the key's value, and never goes back", async () => {
+  it("returns each value with a revision at which it was current, and never goes back", async () => {
     const storage = new MemoryStateStorage();
     const cells = new Cells();
     const view = viewOn(storage, cells);
@@ -42,7 +42,7 @@ describe("the view of the state", () => {
     cells.revisionApplied = meta.revision;
     expect(read(view, "b")).to.deep.equal({ revision: 2, value: "1" });
 
-    // Written, and not on the board yet.
+    // Written, but not yet published in the shared counters.
     meta = (await apply(storage, meta, [put("c", "1"), put("a", "2"), del("b"), put("d", "1")])).meta;
     expect(read(view, "missing")).to.deep.equal({ revision: 2, value: undefined });
     expect(read(view, "a")).to.deep.equal({ revision: 4, value: "2" });
@@ -54,7 +54,7 @@ describe("the view of the state", () => {
     expect(read(view, "a")).to.deep.equal({ revision: 6, value: "2" });
   });
 
-  it("is exact and no older than the board, in any order of writes, reads and moments", async () => {
+  it("is exact and no older than the shared counters, in any order of writes, reads and read views", async () => {
     const step = fc.tuple(
       fc.constantFrom("put", "delete", "show", "moment", "read", "read"),
       fc.constantFrom("a", "b"),
@@ -86,7 +86,7 @@ describe("the view of the state", () => {
     await fc.assert(property, { seed: 16, numRuns: 200 });
   });
 
-  it("starts at the revision of its generation, which may be ahead of the board", async () => {
+  it("starts at the revision of its generation, which may be ahead of the shared counters", async () => {
     const storage = new MemoryStateStorage();
     await apply(storage, emptyMeta, [put("a", "1"), put("a", "2")]);
     const view = viewOn(storage, new Cells());
@@ -94,7 +94,7 @@ describe("the view of the state", () => {
     expect(read(view, "missing")).to.deep.equal({ revision: 2, value: undefined });
   });
 
-  it("opens moments of the same rows, which stay as they are", async () => {
+  it("opens read views of the same rows, which do not change", async () => {
     const storage = new MemoryStateStorage();
     const { meta } = await apply(storage, emptyMeta, [put("a", "1")]);
     const moment = viewOn(storage, new Cells()).moment();
@@ -104,7 +104,7 @@ describe("the view of the state", () => {
     await moment.close();
   });
 
-  it("gives nothing older after a moment than the moment is", async () => {
+  it("returns nothing older than a read view that it has opened", async () => {
     const storage = new MemoryStateStorage();
     const view = viewOn(storage, new Cells());
     await apply(storage, emptyMeta, [put("a", "1"), put("a", "2")]);
@@ -114,12 +114,13 @@ describe("the view of the state", () => {
     await moment.close();
   });
 
-  it("does not say that a key was missing at a revision whose deletions it cannot see any more", async () => {
+  it("does not report a key as missing at a revision whose deletions were trimmed", async () => {
     const storage = new MemoryStateStorage();
     const cells = new Cells();
     const { meta } = await apply(storage, emptyMeta, [put("a", "1")]);
     cells.revisionApplied = 1;
-    // The reader took revision 1 from the board; before it reads the row, the key is deleted and its row trimmed.
+    // The reader took revision 1 from the shared counters. Before it reads the row, the key is deleted and its row
+    // trimmed.
     let hasRun = false;
     const view = new RowStateView(
       (key) => {
@@ -139,7 +140,7 @@ describe("the view of the state", () => {
     expect(read(view, "a")).to.deep.equal({ revision: 2, value: undefined });
   });
 
-  it("never answers a record that does not verify", async () => {
+  it("never returns a record that does not verify", async () => {
     const storage = new MemoryStateStorage();
     await apply(storage, emptyMeta, [put("a", "value"), put("b", "value")]);
     const view = viewOn(storage, new Cells());

@@ -1,6 +1,6 @@
 /**
  * @module
- * Directories that go away, main's part of keeping LevelDB open, and a state that is applied to.
+ * Temporary directories, a stand-in for the main thread's LevelDB handles, and helpers that apply entries to a state.
  */
 
 import { mkdtemp, realpath, rm } from "node:fs/promises";
@@ -28,12 +28,12 @@ export const origin = 7;
 
 const cleanups: (() => Promise<unknown>)[] = [];
 
-/** Runs after the test, the last one first. */
+/** Registers work to run after the test, in reverse order. */
 export function cleanUp(work: () => Promise<unknown>): void {
   cleanups.push(work);
 }
 
-/** Call inside a `describe` whose tests use what is cleaned up. */
+/** Call inside a `describe` whose tests use `cleanUp` or `temporaryDirectory`. */
 export function cleansUp(): void {
   afterEach(async () => {
     for (let work = cleanups.pop(); work !== undefined; work = cleanups.pop()) await work();
@@ -47,7 +47,7 @@ export async function temporaryDirectory(): Promise<string> {
   return path;
 }
 
-/** Holds the first handle of each path, as main does. */
+/** Holds the first handle of each path, as the main thread does. */
 export class TestKeeper implements StateKeeper {
   readonly #kept: Map<string, StateDatabase> = new Map();
 

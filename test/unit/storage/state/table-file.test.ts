@@ -8,7 +8,7 @@ import { stateDatabaseOptions } from "../../../../src/storage/state/generation.t
 import { inspectTable } from "../../../../src/storage/state/verify/table-file.ts";
 import { bytes, cleansUp, temporaryDirectory } from "./support.ts";
 
-/** As LevelDB writes it: of several blocks. */
+/** A table of several blocks, written by LevelDB. */
 async function tableOf(rows: number): Promise<string> {
   const path = await temporaryDirectory();
   const open = async (): Promise<Level<Uint8Array, Uint8Array>> => {
@@ -28,10 +28,10 @@ async function tableOf(rows: number): Promise<string> {
   return join(path, readdirSync(path).find((name) => name.endsWith(".ldb")) ?? "");
 }
 
-describe("a table of LevelDB", () => {
+describe("a LevelDB table", () => {
   cleansUp();
 
-  it("is whole as it was written", async () => {
+  it("is intact as written", async () => {
     expect(inspectTable(await tableOf(1))).to.equal(null);
     expect(inspectTable(await tableOf(500))).to.equal(null);
   });
@@ -45,11 +45,11 @@ describe("a table of LevelDB", () => {
     expect(inspectTable(path)).to.equal(`the block at 0 has an impossible length, ${2 ** 31} bytes`);
   });
 
-  it("is damaged wherever a bit flips, and wherever it is cut", async () => {
+  it("is damaged wherever a bit flips, and wherever it is truncated", async () => {
     const path = await tableOf(200);
     const whole = readFileSync(path);
     const random = createRandom(1);
-    // The middle of the footer is empty, and a highest bit before it only says that a number goes on, with nothing.
+    // The middle of the footer is padding. Setting the top bit just before it only extends a varint by a zero.
     const footer = Array.from({ length: 48 }, (_, at) => whole.byteLength - 48 + at).filter((at) => whole[at] !== 0);
     const places = [...footer, ...Array.from({ length: 100 }, () => drawBelow(random, whole.byteLength - 48))];
     for (const at of places) {

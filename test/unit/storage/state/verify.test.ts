@@ -6,7 +6,7 @@ import { batchRowsKept, emptyMeta, encodeBatchRow, encodeMeta } from "../../../.
 import { verifyState } from "../../../../src/storage/state/verify/verify.ts";
 import { MemoryStateStorage } from "../../../support/memory-state-storage.ts";
 
-/** A state that has written so many batches more than it keeps the numbers of, from this number on. */
+/** A state that has written more batches than it keeps numbered rows for. Its rows start at the given number. */
 class LongState extends MemoryStateStorage {
   readonly batch: number = batchRowsKept + 5;
   readonly #first: number;
@@ -30,8 +30,8 @@ class LongState extends MemoryStateStorage {
   }
 }
 
-describe("the check of a state that has numbered more batches than it keeps", () => {
-  it("wants the newest of them, and no older one", async () => {
+describe("verifying a state with more batches than it keeps numbered rows for", () => {
+  it("requires the newest rows, and no older one", async () => {
     expect((await verifyState(new LongState(6))).kind).to.equal("prefix");
     expect(await verifyState(new LongState(7))).to.deep.equal({ kind: "damaged", reason: "batch 6 is missing" });
     expect(await verifyState(new LongState(5))).to.deep.equal({ kind: "damaged", reason: "batch 6 is missing" });

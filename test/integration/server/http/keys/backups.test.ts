@@ -34,7 +34,7 @@ describeEachWay("http: GET /snapshot", () => {
     }
   }
 
-  /** Nothing of the body is read until it is asked for. */
+  /** Starts a download without reading its body. */
   async function open(): Promise<IncomingMessage> {
     const sent = startRequest({ host: "127.0.0.1", port: node.port, path: "/snapshot", agent: false }).end();
     sent.on("error", () => undefined);
@@ -50,7 +50,7 @@ describeEachWay("http: GET /snapshot", () => {
     }
   }
 
-  it("is a whole backup of one revision while writes go on", async () => {
+  it("is a complete backup of one revision while writes continue", async () => {
     await fill(900);
     await ask(node.port, "PUT", "/key/with-lease?ttl=30s", { body: "1" });
     const response = await open();
@@ -69,7 +69,7 @@ describeEachWay("http: GET /snapshot", () => {
     await until(() => node.view.openMoments === 0);
   });
 
-  it("takes the levels of reads and nothing else", async () => {
+  it("accepts read levels and no other parameter", async () => {
     expect((await ask(node.port, "GET", "/snapshot?level=stale")).status).to.equal(200);
     expect(problemOf(await ask(node.port, "GET", "/snapshot?revision=1")).code).to.equal("BAD_REQUEST");
     expect(problemOf(await ask(node.port, "POST", "/snapshot")).code).to.equal("METHOD_NOT_ALLOWED");
@@ -77,7 +77,7 @@ describeEachWay("http: GET /snapshot", () => {
     expect([head.status, head.headers["balsa-revision"], head.body.length]).to.deep.equal([200, "0", 0]);
   });
 
-  it("makes four at once, and cuts the connection of one that cannot be made whole", async () => {
+  it("serves four at once, and aborts the connection of one that cannot be completed", async () => {
     await fill(3000);
     const responses = await Promise.all([open(), open(), open(), open()]);
     expect(problemOf(await ask(node.port, "GET", "/snapshot")).code).to.equal("OVERLOADED");

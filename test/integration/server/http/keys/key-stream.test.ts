@@ -27,7 +27,7 @@ describeEachWay("http: streams of a listing", () => {
       await ask(node.port, "POST", "/key", { body: JSON.stringify(Object.fromEntries(pairs.slice(from, from + 150))) });
   }
 
-  /** A stream whose client reads nothing until it is told to. */
+  /** Opens a stream whose client reads nothing until the test does. */
   async function openStream(path = "/keys?prefix=k/"): Promise<{ sent: ClientRequest; response: IncomingMessage }> {
     const sent = startRequest({ host: "127.0.0.1", port: node.port, path, headers, agent: false });
     sent.on("error", () => undefined);
@@ -88,19 +88,19 @@ describeEachWay("http: streams of a listing", () => {
     expect([head.status, head.headers["content-type"]]).to.deep.equal([200, "application/x-ndjson"]);
   });
 
-  it("keeps no more in memory than a client takes, lets others through, and forgets one that is gone", async () => {
+  it("buffers no more than a client reads, serves others meanwhile, and releases a disconnected client", async () => {
     await fill(3000);
     const { sent } = await openStream();
     expect(node.view.openMoments).to.equal(1);
     const puts = await Promise.all(Array.from({ length: 20 }, (_, at) => ask(node.port, "PUT", `/key/p${at}`)));
     expect(puts.every(({ status }) => status === 204)).to.equal(true);
-    // 30 MB are to be sent, and what the client has not read waits in its socket and in one piece here.
+    // The listing has 30 MB. Unread data waits in the client's socket and in one chunk on the server.
     expect(node.view.openMoments).to.equal(1);
     sent.destroy();
     await until(() => node.view.openMoments === 0);
   });
 
-  it("refuses more streams than it makes at once with 503 and Retry-After, and makes more once some end", async () => {
+  it("rejects streams beyond its limit with 503 and Retry-After, and accepts more once some end", async () => {
     await fill(3000);
     const streams = await Promise.all(Array.from({ length: 16 }, () => openStream()));
     const refused = await ask(node.port, "GET", "/keys?prefix=k/", { headers });
@@ -112,7 +112,7 @@ describeEachWay("http: streams of a listing", () => {
     expect((await ask(node.port, "GET", "/keys?prefix=k/00000", { headers })).status).to.equal(200);
   });
 
-  it("cuts the connection of a stream that cannot be made whole", async () => {
+  it("aborts the connection of a stream that cannot be completed", async () => {
     await fill(3000);
     const { response } = await openStream();
     const aborted = once(response, "aborted");

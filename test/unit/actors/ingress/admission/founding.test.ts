@@ -13,7 +13,7 @@ import {
   store,
 } from "../../../../support/server/stepper.ts";
 
-/** This node leads, and these are the members. */
+/** This node becomes the leader of these members. */
 function ledWith(...ids: readonly string[]): LeadershipChanged {
   const member = { httpAddr: "", raftAddr: "", incarnation: "", standing: "voter" } as const;
   const members = Object.fromEntries(ids.map((id) => [id, member]));
@@ -21,8 +21,8 @@ function ledWith(...ids: readonly string[]): LeadershipChanged {
   return { ...led, configuration: { ...led.configuration, voters: ids, members } };
 }
 
-describe("a node that founds a cluster, and was told of peers", () => {
-  it("takes requests for data once a majority of all is on its side", () => {
+describe("a bootstrap node with configured peers", () => {
+  it("accepts data requests once a majority of the nodes has joined it", () => {
     const stepper = new Stepper({ peersAwaited: 4 });
     stepper.turn({ kind: "viewOpened", generation: 1 }, raft(ledWith("n1")));
     expect(proposals(stepper.turn(stepper.put()))).to.deep.equal([]);
@@ -34,7 +34,7 @@ describe("a node that founds a cluster, and was told of peers", () => {
     expect(proposals(stepper.turn(stepper.put())), "it stays so").to.have.length(1);
   });
 
-  it("refuses in words what has waited long enough, and forgets what was cancelled", () => {
+  it("rejects requests that time out with an explanation, and drops cancelled ones", () => {
     const stepper = new Stepper({ peersAwaited: 2 });
     stepper.turn({ kind: "viewOpened", generation: 1 }, raft(ledWith("n1")));
     stepper.turn(stepper.put(1000), stepper.put(1000), stepper.cancel(2));
@@ -46,7 +46,7 @@ describe("a node that founds a cluster, and was told of peers", () => {
     expect(answersOf(stepper.tickAt(2000))).to.deep.equal(["3 SHUTTING_DOWN"]);
   });
 
-  it("is held up by nothing if its cluster has stored something, or it needs any state only", () => {
+  it("does not wait if its cluster has stored data, or if any state will do", () => {
     const stepper = new Stepper({ peersAwaited: 2 });
     stepper.turn({ kind: "viewOpened", generation: 1 }, raft(ledWith("n1")));
     expect(answersOf(stepper.turn(stepper.ask({ ...stale, minRevision: 0 } as typeof stale)))).to.deep.equal([

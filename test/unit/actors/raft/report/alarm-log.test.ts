@@ -18,7 +18,7 @@ const raised =
   'error after index 17 the state of n3 is not that of n1, which leads {"leader":"n1","member":"n3","index":17}';
 
 describe("alarms in the log", () => {
-  it("are told once each, as errors that name both nodes and the index, and so is their end", () => {
+  it("are logged once each, as errors with both nodes and the index, and again when cleared", () => {
     const { news, lines } = listen();
     const one = [mismatch];
     news.onAlarms(one, true);
@@ -32,7 +32,7 @@ describe("alarms in the log", () => {
     ]);
   });
 
-  it("are not said to be over by a leader that has lost its office", () => {
+  it("are not reported as cleared by a former leader", () => {
     const { news, lines } = listen();
     news.onAlarms([mismatch], true);
     news.onAlarms([], false);

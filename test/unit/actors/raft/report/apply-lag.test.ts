@@ -8,8 +8,8 @@ function measured(board: Board): { count: number; sum: number } {
   return { count: counts.reduce((total, count) => total + count, 0), sum };
 }
 
-describe("how long the store takes", () => {
-  it("is counted once a batch, from its handing on to the answer that covers it", () => {
+describe("the store's apply latency", () => {
+  it("is measured once per batch, from sending it to the response that covers it", () => {
     const board = new Board(createBoardMemory());
     const lag = new ApplyLag(board);
     lag.onHandedOn(5, 100);
@@ -23,7 +23,7 @@ describe("how long the store takes", () => {
     expect(measured(board)).to.deep.equal({ count: 3, sum: 10_000 });
   });
 
-  it("is not that of what an installed snapshot has replaced", () => {
+  it("is not measured for entries that an installed snapshot replaced", () => {
     const board = new Board(createBoardMemory());
     const lag = new ApplyLag(board);
     lag.onHandedOn(5, 100);

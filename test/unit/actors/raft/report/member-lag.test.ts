@@ -35,7 +35,7 @@ describe("a member's lag", () => {
     expect(lagging(gap(0, 1_000, 1e5), gap(900, 1_100, 1e8))).to.deep.equal([true]);
   });
 
-  it("does not take a compaction of the leader's log for a gain", () => {
+  it("does not treat a compaction of the leader's log as progress", () => {
     expect(lagging(gap(0, 100, 1e8), gap(0, 120, 1e6, false))).to.deep.equal([true]);
   });
 

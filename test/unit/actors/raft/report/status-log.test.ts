@@ -28,8 +28,8 @@ function status(
   return { kind: "leadershipChanged", role, term, leaderId, configuration, removed: false };
 }
 
-describe("what an operator is told", () => {
-  it("is who leads, one line a change of term or leader", () => {
+describe("the status log", () => {
+  it("reports the leader, one line per change of term or leader", () => {
     const { news, lines } = listen("n1");
     news.onStatus(status(3, "n2"), 7);
     news.onStatus(status(3, "n2", configurationOf(["n2"])), 8);
@@ -55,7 +55,7 @@ describe("what an operator is told", () => {
     ]);
   });
 
-  it("is who the members are, one line a change, and at debug each change of its own role", () => {
+  it("reports the members, one line per change, and each change of the node's role at debug level", () => {
     const { news, lines } = listen("n1");
     const learning = { ...configurationOf(["n1"]), learners: ["n2"] };
     news.onStatus(status(1, "n1", configurationOf(["n1"])), 1);
@@ -76,7 +76,7 @@ describe("what an operator is told", () => {
     ]);
   });
 
-  it("is that this node was removed, and that it is a member again", () => {
+  it("reports that this node was removed, and that it is a member again", () => {
     const { news, lines } = listen("n1");
     for (const removed of [false, true, true, false]) news.onStatus({ ...status(3, null), removed }, 7);
     const told = lines.filter(({ level, message }) => level === "warn" || message.includes("member"));
@@ -86,7 +86,7 @@ describe("what an operator is told", () => {
     ]);
   });
 
-  it("is at the start that its log names members without it, and not while it is taken in", () => {
+  it("reports at startup that the log's members exclude this node, but not while it joins", () => {
     const back = listen("n1");
     for (const term of [3, 4]) back.news.onStatus(status(term, null, configurationOf(["n2", "n3"])), 7);
     const told = back.lines.filter(({ level }) => level === "warn");
@@ -99,7 +99,7 @@ describe("what an operator is told", () => {
     expect(joining.lines.filter(({ message }) => message.includes("not among"))).to.deep.equal([]);
   });
 
-  it("is, once, that others know this node elsewhere than it says", () => {
+  it("reports once that the cluster has another address for this node than it advertises", () => {
     const { news, lines } = listen("n1");
     const members = (port: number): Configuration => {
       const member = {

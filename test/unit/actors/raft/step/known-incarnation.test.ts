@@ -6,7 +6,7 @@ import { configurationOf } from "../../../../support/core-node.ts";
 
 const heartbeat = { kind: "heartbeatRequest", from: "n2", to: "n1", term: 1, readRound: 0, leaderCommit: 5 } as const;
 
-describe("whether a node hears a leader, and so keeps other data directories out", () => {
+describe("recent leader contact, which keeps other incarnations out", () => {
   for (const [role, configuration] of [
     ["voter", configurationOf(["n1", "n2", "n3"])],
     ["learner", configurationOf(["n2", "n3"], ["n1"])],
@@ -17,7 +17,7 @@ describe("whether a node hears a leader, and so keeps other data directories out
       const tick = async (times: number): Promise<void> => {
         for (let at = 0; at < times; at++) await raft.turn({ kind: "tick" });
       };
-      // Answers of the voters are not what is tested here.
+      // The voters' responses to the rollback check are not under test.
       raft.core.inquiry = null;
       expect(hearsLeader(raft.state)).to.equal(false);
       await raft.hear(heartbeat);

@@ -8,7 +8,7 @@ import { CoreCluster } from "../../../../support/core-cluster.ts";
 
 const heartbeat = { kind: "heartbeatRequest", from: "n2", to: "n1", term: 1, leaderCommit: 5, readRound: 0 } as const;
 
-/** A follower that has heard its leader and knows how fresh it is; so many ticks ago. */
+/** A follower that had leader contact and confirmed its freshness `ticks` ticks ago. */
 async function followerAfter(ticks: number): Promise<SteppedRaft> {
   const raft = await SteppedRaft.start(snapshotAt(5));
   await raft.hear(heartbeat);
@@ -20,8 +20,8 @@ async function followerAfter(ticks: number): Promise<SteppedRaft> {
 
 const asksOf = (raft: SteppedRaft): number => raft.core.reads.local.length;
 
-describe("a node that nobody reads from", () => {
-  it("asks how fresh it is with its answer to a heartbeat, and at a tick only if none comes", async () => {
+describe("a node without reads", () => {
+  it("checks its freshness with its heartbeat response, and on a tick only if no heartbeat arrives", async () => {
     const raft = await followerAfter(ownReadTicks);
     const before = asksOf(raft);
     confirmFreshness(raft.state, 10_000, false);
@@ -33,7 +33,7 @@ describe("a node that nobody reads from", () => {
     expect(asksOf(unheard)).to.equal(before + 1);
   });
 
-  it("asks with its answer also when the heartbeat is heard in the turn of a tick", async () => {
+  it("checks with its response even when the heartbeat arrives in the same step as a tick", async () => {
     const raft = await followerAfter(ownReadTicks - 1);
     raft.state.freshness.newestAskMs = Number.NEGATIVE_INFINITY;
     const before = asksOf(raft);
@@ -42,7 +42,7 @@ describe("a node that nobody reads from", () => {
     expect(asksOf(raft)).to.equal(before + 1);
   });
 
-  it("asks no sooner than that, by the clock and not by its ticks", async () => {
+  it("checks no sooner than that, measured by the clock and not by ticks", async () => {
     const raft = await followerAfter(0);
     const { tickMs } = raft.state.config.options;
     raft.state.freshness.newestAskMs = 10_000;

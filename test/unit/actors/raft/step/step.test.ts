@@ -30,7 +30,7 @@ describe("a leader that stops while n2 has more of the log than n3", () => {
     expect(await successor()).to.equal("n3");
   });
 
-  it("hands over to n2 if that has answered since", async () => {
+  it("hands over to n2 if it has responded since", async () => {
     await disconnect("n2");
     await hearFrom("n2");
     expect(await successor()).to.equal("n2");

@@ -6,7 +6,7 @@ import { tellTime } from "../../../../../src/actors/raft/step/tell-time.ts";
 import { configOf } from "../../../../support/actors/stepped-cluster.ts";
 import { CoreCluster } from "../../../../support/core-cluster.ts";
 
-/** What the store is told when ticks are counted at these moments. */
+/** The times sent to the store when ticks happen at these clock readings. */
 function toldAt(moments: readonly number[], leases = 1): readonly number[] {
   const cluster = new CoreCluster(["n1"]);
   const { state: core } = cluster.elect("n1");
@@ -19,13 +19,13 @@ function toldAt(moments: readonly number[], leases = 1): readonly number[] {
   return effects.toStore.map((message) => (message.kind === "time" ? message.time : Number.NaN));
 }
 
-describe("the time that a store is told", () => {
+describe("the cluster time sent to the store", () => {
   it("is a tick behind the stamps while ticks come in time", () => {
     expect(toldAt([1_000, 1_100, 1_200, 1_300])).to.deep.equal([0, 100, 200, 300]);
   });
 
-  it("gives a lease its whole time that was renewed just before a tick that was counted late", () => {
-    // Stamped 100, made at 1 244: after 1 000 ms more, the store may be told 1 100, and not before.
+  it("gives the full ttl to a lease renewed just before a late tick", () => {
+    // Stamped 100, but created at 1 244: the store may get time 1 100 only 1 000 ms after that.
     const told = toldAt([1_000, 1_100, 1_244, ...Array.from({ length: 11 }, (_, tick) => 1_300 + 100 * tick)]);
     expect(told.slice(2, 5)).to.deep.equal([200, 256, 356]);
     expect(told.at(-2)).to.equal(1_156);

@@ -6,7 +6,7 @@ interface EchoConfig {
   readonly failure: "start" | "message" | "none";
 }
 
-/** An actor for tests: answers every frame of raft by the same frame, and fails when it is told to. */
+/** A test actor: echoes every frame from raft, and fails as configured. */
 runActor<EchoConfig>(async (context): Promise<RunningActor> => {
   if (context.config.failure === "start") throw new Error(`${context.name} cannot start`);
   const peers: readonly ActorName[] = context.name === "raft" ? [] : ["raft"];

@@ -1,6 +1,6 @@
 import { runActor } from "../../../../../src/actors/runtime/entry.ts";
 
-// Its start never ends. It counts its own exit, which a terminated thread does not see.
+// Never finishes starting. Counts its own exit event, which a terminated thread does not get.
 runActor<Int32Array>(({ config, supervisor }) => {
   process.on("exit", () => Atomics.add(config, 0, 1));
   supervisor.listening(0);

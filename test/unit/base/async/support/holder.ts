@@ -1,7 +1,7 @@
 import { workerData } from "node:worker_threads";
 import { adoptLatch, TerminationLatch, uninterrupted } from "../../../../../src/base/async/termination-latch.ts";
 
-// Makes two calls that have to finish. The first lasts until the test lets it end.
+// Makes two calls that must not be interrupted. The first lasts until the test releases it.
 const { memory, steps, mayEnd } = workerData as { memory: SharedArrayBuffer; steps: Int32Array; mayEnd: Int32Array };
 adoptLatch(new TerminationLatch(memory));
 uninterrupted(() => {

@@ -16,15 +16,15 @@ function put(body: string): string {
   return `PUT /key/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${body.length}\r\n\r\n${body}`;
 }
 
-describe("http: the quick lane", () => {
+describe("http: the fast path", () => {
   let server: Server;
   let port: number;
-  /** Connections that node:http was given. */
+  /** The number of connections handed to node:http. */
   let given: number;
   let accepted: Socket[];
   let owed: QuickAnswer[];
 
-  /** Both answer with their name and the body. */
+  /** Both paths respond with their name and the request body. */
   const inLane = (answer: QuickAnswer | undefined, body = ""): void => {
     answer?.writeHead(200, ["Content-Length", String(body.length + 6)]);
     answer?.end(`lane(${body})`);
@@ -75,7 +75,7 @@ describe("http: the quick lane", () => {
     connection.socket.destroy();
   });
 
-  it("leaves a request that does not come whole to node:http, wherever it is cut, and all that follow", async () => {
+  it("leaves an incomplete request to node:http, wherever it is split, and all that follow", async () => {
     const request = put("body");
     for (let cut = 1; cut < request.length; cut++) {
       const connection = new RawConnection(port);
@@ -91,7 +91,7 @@ describe("http: the quick lane", () => {
     }
   });
 
-  it("takes an empty line behind a request for no beginning of another", async () => {
+  it("does not treat an empty line after a request as the start of another", async () => {
     const connection = new RawConnection(port);
     for (let count = 1; count <= 2; count++) {
       connection.socket.write(put(String(count)));
@@ -103,7 +103,7 @@ describe("http: the quick lane", () => {
     connection.socket.destroy();
   });
 
-  it("leaves requests that come together to node:http", async () => {
+  it("leaves pipelined requests to node:http", async () => {
     expect(await exchangeRaw(port, put("1") + put("2") + lastGet)).to.match(
       /^[^]*node:http\(1\)[^]*node:http\(2\)[^]*node:http\(\)$/,
     );
@@ -117,7 +117,7 @@ describe("http: the quick lane", () => {
     connection.socket.destroy();
   });
 
-  it("answers first what it owes when more comes, and leaves that to node:http", async () => {
+  it("sends its pending response first when more arrives, and leaves the rest to node:http", async () => {
     isPatient = true;
     const connection = new RawConnection(port);
     connection.socket.write(get);
@@ -130,7 +130,7 @@ describe("http: the quick lane", () => {
     expect(owed).to.have.length(1);
   });
 
-  it("answers a client that has closed its half, then closes", async () => {
+  it("responds to a client that has half-closed, then closes", async () => {
     isPatient = true;
     const connection = new RawConnection(port);
     connection.socket.end(get);
@@ -148,7 +148,7 @@ describe("http: the quick lane", () => {
     expect(given).to.equal(0);
   });
 
-  it("notices a client that leaves while it is owed an answer, also when more had come", async () => {
+  it("notices a client that disconnects with a response pending, even after more data arrived", async () => {
     isPatient = true;
     for (const [before, more] of ["", get].entries()) {
       const connection = new RawConnection(port);
@@ -162,7 +162,7 @@ describe("http: the quick lane", () => {
     }
   });
 
-  it("hears nothing behind an answer that ends the connection", async () => {
+  it("ignores input after a response that closes the connection", async () => {
     isPatient = true;
     const connection = new RawConnection(port);
     connection.socket.write(get);

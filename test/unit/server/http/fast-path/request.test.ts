@@ -7,7 +7,7 @@ import { collectGarbage } from "../../../../support/garbage.ts";
 
 const headerBytesMax = 32 * 1024;
 
-describe("http: what the quick lane takes", () => {
+describe("http: a request for the fast path", () => {
   const reader = new RequestReader(new Socket(), headerBytesMax);
   const read = (text: string): QuickRequest | undefined => reader.read(Buffer.from(text, "latin1"));
 
@@ -38,7 +38,7 @@ describe("http: what the quick lane takes", () => {
     expect(read(get())?.headers.accept).to.equal(undefined);
   });
 
-  it("is not kept in memory by a part of its target, as caches keep them", async () => {
+  it("is not retained in memory by a substring of its target, such as a cache holds", async () => {
     const count = 2000;
     const padding = "a".repeat(1500);
     await collectGarbage();
@@ -99,7 +99,7 @@ describe("http: what the quick lane takes", () => {
     });
   }
 
-  it("is no head that is larger than the node takes", () => {
+  it("has no head above the node's size limit", () => {
     const strict = new RequestReader(new Socket(), 40);
     expect(strict.read(Buffer.from(get()))).to.not.equal(undefined);
     expect(strict.read(Buffer.from(get("A: b")))).to.equal(undefined);

@@ -45,7 +45,7 @@ describe("Accept", () => {
     });
   }
 
-  it("is judged anew when it changes, and says nothing when it is not there", () => {
+  it("is parsed again when it changes, and has no effect when absent", () => {
     const preference = new RecordPreference();
     const asked = ["application/json", "application/json", undefined, "*/*", undefined, "application/json"];
     expect(asked.map((accept) => preference.isRecord(accept))).to.deep.equal([true, true, false, false, false, true]);

@@ -17,13 +17,13 @@ describe("http: an item of a listing as text", () => {
     ["bytes that are no text", Buffer.of(0xff), Buffer.of(0x61, 0xc3)],
     ["the outermost characters that stand for themselves", bytes(" ~"), bytes("!#[]")],
   ] as const) {
-    it(`is what JSON makes of the item: ${what}`, () => {
+    it(`equals the item's JSON encoding: ${what}`, () => {
       const item = { ...record, value };
       expect(itemText(key, item)).to.equal(JSON.stringify(itemObject(key, item)));
     });
   }
 
-  it("is what JSON makes of any item", () => {
+  it("equals the JSON encoding for any item", () => {
     const mostlyText = fc.oneof(
       fc.uint8Array(),
       fc.string({ unit: "binary" }).map((text) => new Uint8Array(Buffer.from(text))),

@@ -53,7 +53,7 @@ describe("http: keys", () => {
     expect([empty.status, empty.headers["content-length"]]).to.deep.equal([200, "0"]);
   });
 
-  it("answers values of every byte as they are, small ones and large ones", async () => {
+  it("returns small and large values of any bytes unchanged", async () => {
     for (const length of [1, 4096, 4097, 100_000]) {
       const value = Uint8Array.from({ length }, (_, at) => (at * 7) % 256);
       await ask(node.port, "PUT", "/key/sized", { body: value });
@@ -63,13 +63,13 @@ describe("http: keys", () => {
     }
   });
 
-  it("takes a key of 4096 bytes, percent-encoded whole, and none longer", async () => {
+  it("accepts a fully percent-encoded key of 4096 bytes, and none longer", async () => {
     expect((await ask(node.port, "PUT", `/key/${"%01".repeat(4096)}`, { body: "v" })).status).to.equal(204);
     const longer = await ask(node.port, "PUT", `/key/${"%01".repeat(4097)}`, { body: "v" });
     expect(problemOf(longer).code).to.equal("BAD_REQUEST");
   });
 
-  it("answers records as JSON, with base64 where bytes are not UTF-8", async () => {
+  it("returns records as JSON, with base64 where bytes are not UTF-8", async () => {
     await ask(node.port, "PUT", "/key/%C3%A9", { body: "ü" });
     await ask(node.port, "PUT", "/key/%ff", { body: Uint8Array.of(0xfe) });
     const headers = { accept: "application/json" };
@@ -104,7 +104,7 @@ describe("http: keys", () => {
     expect((await ask(node.port, "DELETE", "/key/a", { headers: { "if-match": '"2"' } })).status).to.equal(204);
   });
 
-  it("answers 304 when the client has the record already", async () => {
+  it("responds with 304 when the client already has the record", async () => {
     await ask(node.port, "PUT", "/key/a", { body: "1" });
     for (const etag of ['"1"', 'W/"1"', '"7", "1"', "*"]) {
       const reply = await ask(node.port, "GET", "/key/a", { headers: { "if-none-match": etag } });
@@ -114,7 +114,7 @@ describe("http: keys", () => {
     expect((await ask(node.port, "GET", "/key/a", { headers: { "if-none-match": "1" } })).status).to.equal(400);
   });
 
-  it("sends the client to the leader when it asks for that", async () => {
+  it("redirects to the leader on request", async () => {
     node.leaderId = "n2";
     node.tellLeadership();
     const put = await ask(node.port, "PUT", "/key/a%20b?redirect", { body: "1" });
@@ -124,7 +124,7 @@ describe("http: keys", () => {
     expect(carried.status).to.equal(204);
   });
 
-  it("answers stale reads alone, says their age, and refuses what is too old", async () => {
+  it("serves stale reads locally, reports their age, and rejects those that are too old", async () => {
     await ask(node.port, "PUT", "/key/a", { body: "1" });
     node.asked.length = 0;
     const unheard = await ask(node.port, "GET", "/key/a?level=stale");
@@ -139,7 +139,7 @@ describe("http: keys", () => {
     expect(node.asked).to.deep.equal([]);
   });
 
-  it("names every level as the interface does", async () => {
+  it("accepts every read level by its API name", async () => {
     await ask(node.port, "PUT", "/key/a", { body: "1" });
     for (const level of ["linearizable", "consistent", "lease", "default"]) {
       node.asked.length = 0;
@@ -148,7 +148,7 @@ describe("http: keys", () => {
     }
   });
 
-  it("asks for a lease read as such where there are leases, also when it waits for a revision", async () => {
+  it("requests a lease read when lease reads are on, even when it waits for a revision", async () => {
     const leased = await FakeNode.start({ leaseReads: true });
     try {
       for (const headers of [{}, { "balsa-min-revision": "0" }]) {

@@ -23,7 +23,7 @@ function ingressOf(leaseReads: boolean): Ingress {
   return createIngress({ ...ingressDefaults, nodeId: "n1", origin: 1, ...bounds, leaseReads });
 }
 
-/** Asks all of that in one turn of an ingress whose node leads; gives what it asks of raft. */
+/** Submits the requests in one step of the leader's ingress. Returns its messages to raft. */
 function asked(leaseReads: boolean, ...requests: readonly IngressRequest[]): readonly IngressToRaft[] {
   const ingress = ingressOf(leaseReads);
   const inputs = requests.map((request): IngressInput => {
@@ -34,13 +34,13 @@ function asked(leaseReads: boolean, ...requests: readonly IngressRequest[]): rea
 }
 
 describe("ingress: stale reads", () => {
-  it("ask the leader only for a revision that is not applied here: so this node hears of it at once", () => {
+  it("contact the leader only for a revision not yet applied here, so that this node learns of it at once", () => {
     const stale = { kind: "read", stale: true, redirect: false } as const;
     expect(asked(false, { ...stale, minRevision: 0 })).to.deep.equal([]);
     expect(asked(false, { ...stale, minRevision: 1 })).to.deep.equal([{ kind: "readIndex", readId: 1 }]);
   });
 
-  it("leave no question behind when nobody waits for them any more", () => {
+  it("leave no pending request once no client waits for them", () => {
     const ingress = ingressOf(false);
     const request = { kind: "read", stale: true, minRevision: 1, redirect: false } as const;
     const seen = { nowMs: 0, appliedIndex: 0, revision: 0 };
@@ -56,15 +56,15 @@ describe("ingress: stale reads", () => {
   });
 });
 
-describe("ingress: reads by lease", () => {
-  it("are asked for in a round of their own, so that no other round holds them up", () => {
+describe("ingress: lease reads", () => {
+  it("use a round of their own, so that no other round delays them", () => {
     expect(asked(true, linearizable, byLease, byLease)).to.deep.equal([
       { kind: "readIndex", readId: 1 },
       { kind: "leaseRead", readId: 2 },
     ]);
   });
 
-  it("share the round of the linearizable ones where there are no leases", () => {
+  it("share the round of linearizable reads when lease reads are off", () => {
     expect(asked(false, linearizable, byLease, byLease)).to.deep.equal([{ kind: "readIndex", readId: 1 }]);
   });
 });

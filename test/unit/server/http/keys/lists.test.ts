@@ -55,7 +55,7 @@ describe("http: listings", () => {
     expect(items).to.deep.equal([{ key: "a", createRevision: 1, modRevision: 1, version: 1, lease: null }]);
   });
 
-  it("takes + for a space in a query, and percent-encoded text for what it is", async () => {
+  it("decodes + as a space in a query, and decodes percent-encoding", async () => {
     await ask(node.port, "PUT", "/key/x%20y", { body: "" });
     await ask(node.port, "PUT", "/key/%C3%A9", { body: "" });
     expect(await keys("prefix=x+y")).to.deep.equal(["x y"]);
@@ -73,7 +73,7 @@ describe("http: listings", () => {
         await ask(node.port, "PUT", `/key/b/${writes}new`, { body: "later" });
         await ask(node.port, "PUT", "/key/c", { body: "later" });
         await ask(node.port, "DELETE", "/key/b/3");
-        // Parameters may be repeated, all of them; the cursor alone does, too.
+        // Any parameter may be repeated. The cursor alone works too.
         page = await list(`cursor=${page.cursor}&limit=2${writes % 2 === 0 ? `&order=${order}` : ""}`);
         expect(page.revision).to.equal(6);
       }
@@ -82,7 +82,7 @@ describe("http: listings", () => {
     });
   }
 
-  it("gives no cursor with the last page, also when it is just full", async () => {
+  it("gives no cursor with the last page, even when it is just full", async () => {
     expect((await list("prefix=b/&limit=3")).cursor).to.equal(undefined);
     const first = await list("limit=5");
     const last = await list(`cursor=${first.cursor}&limit=1`);
@@ -98,7 +98,7 @@ describe("http: listings", () => {
     expect(rest.items.map((item) => item.key)).to.deep.equal(["26", "27", "28", "29"].map((at) => `large/${at}`));
   });
 
-  it("refuses a cursor of which any character was altered, or that is used for another listing", async () => {
+  it("rejects a cursor of which any character was altered, or that is used for another listing", async () => {
     const cursor = (await list("prefix=b/&limit=1")).cursor ?? "";
     for (let at = 0; at < cursor.length; at++) {
       const altered = `${cursor.slice(0, at)}${cursor[at] === "A" ? "B" : "A"}${cursor.slice(at + 1)}`;
@@ -125,7 +125,7 @@ describe("http: listings", () => {
     expect(await keys("revision=7")).to.deep.equal(["a", "c", "/w=="]);
   });
 
-  it("answers at every level, and says how old a stale listing is", async () => {
+  it("serves every read level, and reports the age of a stale listing", async () => {
     expect(problemOf(await ask(node.port, "GET", "/keys?level=stale&max-age=1s")).code).to.equal("TOO_STALE");
     node.hearLeader(50);
     const stale = await ask(node.port, "GET", "/keys?level=stale&max-age=10s");
@@ -139,14 +139,14 @@ describe("http: listings", () => {
     expect(listed(await later).items).to.have.length(1);
   });
 
-  it("reads anew when the state is replaced under it, and gives up when it always is", async () => {
+  it("reads again when the state is replaced during a listing, and gives up if that keeps happening", async () => {
     node.view.replacedScans = 2;
     expect(await keys("prefix=b/")).to.have.length(3);
     node.view.replacedScans = 3;
     expect(problemOf(await ask(node.port, "GET", "/keys")).code).to.equal("TOO_STALE");
   });
 
-  it("answers HEAD without a body, and more listings at once than are made at once", async () => {
+  it("serves HEAD without a body, and more concurrent listings than its concurrency limit", async () => {
     const head = await ask(node.port, "HEAD", "/keys?prefix=b/");
     expect([head.status, head.body.length, head.headers["balsa-revision"]]).to.deep.equal([200, 0, "6"]);
     const replies = await Promise.all(Array.from({ length: 40 }, () => keys("prefix=b/")));
@@ -164,7 +164,7 @@ describe("http: listings", () => {
     expect(await keys("")).to.deep.equal([]);
   });
 
-  it("refuses to delete more than one command may", async () => {
+  it("rejects a deletion beyond the limit of one command", async () => {
     node.view.limits = { ...node.view.limits, deletedKeysMax: 5 };
     const reply = await ask(node.port, "DELETE", "/keys?prefix=");
     expect(problemOf(reply)).to.include({ code: "BAD_REQUEST", status: 400 });

@@ -11,13 +11,13 @@ function confirmed(): Stepper {
 }
 
 describe("ingress: confirmed reads at a node whose state lags", () => {
-  it("wait on when another of their round has ended", () => {
+  it("keep waiting when another read of their round has ended", () => {
     const stepper = confirmed();
     expect(answersOf(stepper.tickAt(100))).to.deep.equal(["1 TIMEOUT"]);
     expect(answersOf(stepper.turn(store(applied(1, 9))))).to.deep.equal(["2 readable"]);
   });
 
-  it("are not kept once all of their round have ended", () => {
+  it("are released once all reads of their round have ended", () => {
     const stepper = confirmed();
     expect(stepper.ingress.awaitsState).to.equal(true);
     stepper.tickAt(200);

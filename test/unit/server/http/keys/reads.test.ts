@@ -16,7 +16,7 @@ describe("http: long reads beside others", () => {
 
   afterEach(() => node.stop());
 
-  it("wait a moment each step while somebody waits for the node behind", async () => {
+  it("pause briefly at each step while another request waits for the backend", async () => {
     const clock = useFakeClock();
     let goesOn = false;
     const step = giveWay({ waiting: 1 }).then(() => {
@@ -28,14 +28,14 @@ describe("http: long reads beside others", () => {
     await step;
   });
 
-  it("go on at once when nobody does", async () => {
+  it("continue at once when no request waits", async () => {
     const clock = useFakeClock();
     const step = giveWay({ waiting: 0 });
     expect(clock.countTimers()).to.equal(0);
     await step;
   });
 
-  it("come to their end although a write never does", async () => {
+  it("finish even if a write never does", async () => {
     const pairs = Object.fromEntries(Array.from({ length: 1_000 }, (_, at) => [`many/${at}`, "v"]));
     await ask(node.port, "POST", "/key", { body: JSON.stringify(pairs) });
     let proposed = false;

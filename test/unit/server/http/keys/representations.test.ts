@@ -5,7 +5,7 @@ import { FakeNode } from "../../../../support/server/fake-node.ts";
 
 const digits = "0123456789";
 
-describe("http: what of a key is answered", () => {
+describe("http: the response for a key", () => {
   let node: FakeNode;
 
   beforeEach(async () => {
@@ -26,7 +26,7 @@ describe("http: what of a key is answered", () => {
   };
   const cachingOf = ({ status, headers }: Reply): unknown => [status, headers.vary, headers["cache-control"]];
 
-  it("is the value for clients that take JSON as gladly as anything, and the record for those that prefer it", async () => {
+  it("is the value for clients without a preference for JSON, and the record for those that prefer it", async () => {
     const plain = await read({ accept: "application/json, text/plain, */*" });
     expect([plain.headers["content-type"], plain.body.toString()]).to.deep.equal(["application/octet-stream", digits]);
     const record = await read({ accept: "application/json" });
@@ -73,7 +73,7 @@ describe("http: what of a key is answered", () => {
     expect(head.headers["accept-ranges"]).to.equal("bytes");
   });
 
-  it("is refused when the range begins behind the value, which may be empty", async () => {
+  it("is rejected when the range starts beyond the value, which may be empty", async () => {
     await ask(node.port, "PUT", "/key/empty", { body: "" });
     for (const [path, range, length] of [
       ["/key/a", "bytes=10-", 10],
@@ -113,7 +113,7 @@ describe("http: what of a key is answered", () => {
     expect((await read(asked)).status).to.equal(304);
   });
 
-  it("does not depend on an Idempotency-Key, which reads have no use for", async () => {
+  it("does not depend on an Idempotency-Key, which reads ignore", async () => {
     const headers = { "idempotency-key": "k" };
     for (const path of ["/key/a", "/keys", "/lease", "/status", "/cluster/members"])
       expect([path, (await read(headers, "GET", path)).status]).to.deep.equal([path, 200]);
@@ -159,7 +159,7 @@ describe("http: what of a key is answered", () => {
       expect(await put(coding), coding).to.equal(415);
   });
 
-  it("is never what was compressed: a body with an encoding is refused", async () => {
+  it("is never compressed content: a body with an encoding is rejected", async () => {
     const bodies: readonly (readonly [method: string, path: string, body: string])[] = [
       ["PUT", "/key/a", "x"],
       ["POST", "/key", '{"a":"b"}'],

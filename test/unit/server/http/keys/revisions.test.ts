@@ -41,7 +41,7 @@ describe("http: revisions", () => {
     expect([head.status, head.headers["content-length"], head.body.length]).to.deep.equal([200, "3", 0]);
   });
 
-  it("refuses the future with 400 and what is compacted with 410, by its present bound", async () => {
+  it("rejects a future revision with 400, and one below the current compaction bound with 410", async () => {
     expect(problemOf(await ask(node.port, "GET", "/key/a?revision=5"))).to.include({
       code: "BAD_REQUEST",
       status: 400,
@@ -54,7 +54,7 @@ describe("http: revisions", () => {
     expect((await ask(node.port, "GET", "/key/a")).body.toString()).to.equal("four");
   });
 
-  it("refuses to compact to 0, to the future, and what is compacted", async () => {
+  it("rejects compaction to 0, to a future revision, and to a compacted one", async () => {
     const compact = async (revision: number): Promise<string> =>
       problemOf(await ask(node.port, "POST", "/compact", { body: JSON.stringify({ revision }) })).code;
     expect([await compact(0), await compact(5)]).to.deep.equal(["BAD_REQUEST", "BAD_REQUEST"]);
@@ -62,7 +62,7 @@ describe("http: revisions", () => {
     expect([await compact(4), await compact(3)]).to.deep.equal(["COMPACTED", "COMPACTED"]);
   });
 
-  it("waits for a revision that a stale read asks for, and says in the end that it did not come", async () => {
+  it("waits for a stale read's revision, and reports a timeout if it does not arrive", async () => {
     const later = ask(node.port, "GET", "/key/b?revision=5&level=stale");
     await ask(node.port, "PUT", "/key/b", { body: "five" });
     expect((await later).body.toString()).to.equal("five");
@@ -71,7 +71,7 @@ describe("http: revisions", () => {
     expect(problemOf(never)).to.include({ code: "TOO_STALE", status: 503 });
   });
 
-  it("ends the node over a record that does not verify", async () => {
+  it("stops the node on a corrupt record", async () => {
     const broken = new Error("a record does not verify");
     node.view.broken = broken;
     expect(problemOf(await ask(node.port, "GET", "/key/a?revision=2")).code).to.equal("INTERNAL");

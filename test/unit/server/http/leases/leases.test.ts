@@ -20,7 +20,7 @@ describe("http: leases", () => {
     expect(node.failures).to.deep.equal([]);
   });
 
-  it("grants, attaches, shows, and ends with all keys in one command", async () => {
+  it("grants, attaches, reads, and revokes with all keys in one command", async () => {
     const granted = await ask(node.port, "POST", "/lease", { body: '{"ttl":"30s"}' });
     const { id, ttlMs } = JSON.parse(String(granted.body));
     expect([granted.status, granted.headers.location, ttlMs]).to.deep.equal([201, `/lease/${id}`, 30_000]);
@@ -38,7 +38,7 @@ describe("http: leases", () => {
     expect((await ask(node.port, "GET", "/key/a")).status).to.equal(404);
   });
 
-  it("grants a lease with a put, and names it", async () => {
+  it("grants a lease with a put, and returns its id", async () => {
     const put = await ask(node.port, "PUT", "/key/a?ttl=1h", { body: "1" });
     const id = put.headers["balsa-lease"];
     expect(await json("GET", `/lease/${String(id)}`)).to.deep.include({ id, ttlMs: 3_600_000, keys: ["a"] });
@@ -46,12 +46,12 @@ describe("http: leases", () => {
     expect(problemOf(await ask(node.port, "GET", `/lease/${String(id)}`)).code).to.equal("LEASE_NOT_FOUND");
   });
 
-  it("takes a second and a year", async () => {
+  it("accepts a ttl of a second and of a year", async () => {
     expect((await json("POST", "/lease", '{"ttl":"1000ms"}')).ttlMs).to.equal(1000);
     expect((await json("POST", "/lease", '{"ttl":"365d"}')).ttlMs).to.equal(31_536_000_000);
   });
 
-  it("counts what remains down while nothing is applied, and up again when it is kept alive", async () => {
+  it("counts the remaining time down while nothing is applied, and resets it on a keep-alive", async () => {
     const { id } = await json("POST", "/lease", '{"ttl":"2s"}');
     let remaining = 2000;
     while (remaining > 1900) remaining = (await json("GET", `/lease/${id}`)).remainingMs;
@@ -62,7 +62,7 @@ describe("http: leases", () => {
     expect((await json("GET", `/lease/${id}`)).remainingMs).to.be.within(1000, 2000);
   });
 
-  it("keeps many alive at once, and tells each request the fate of its own lease", async () => {
+  it("renews many leases at once, and gives each request its own lease's result", async () => {
     const ids: string[] = [];
     for (let at = 0; at < 3; at++) ids.push((await json("POST", "/lease", '{"ttl":"30s"}')).id);
     const paths = [...ids, "4711", ...ids].map((id) => `/lease/${id}/keepalive`);
@@ -96,7 +96,7 @@ describe("http: leases", () => {
     expect([keys.length, new Set(keys).size]).to.deep.equal([1050, 1050]);
   });
 
-  it("refuses more keys than a lease may hold", async () => {
+  it("rejects more keys than a lease may hold", async () => {
     node.view.limits = { ...node.view.limits, leaseKeysMax: 1 };
     const { id } = await json("POST", "/lease", '{"ttl":"30s"}');
     expect((await ask(node.port, "PUT", `/key/a?lease=${id}`)).status).to.equal(204);

@@ -19,11 +19,11 @@ describe("http: If-Match on a write", () => {
   const write = (ifMatch: string, method = "PUT", path = "/key/a", more: Ask["headers"] = {}): Promise<Reply> =>
     ask(node.port, method, path, { headers: { "if-match": ifMatch, ...more }, body: method === "PUT" ? "new" : "" });
 
-  it("takes a list, of which one has to be the present tag", async () => {
+  it("accepts a list, of which one tag must be the current one", async () => {
     const put = await write('"1", "3"');
     expect([put.status, put.headers.etag, put.headers["balsa-revision"]]).to.deep.equal([204, '"4"', "4"]);
     const refused = await write('"1", "3"');
-    expect(problemOf(refused)).to.include({ code: "PRECONDITION_FAILED", detail: "the key stands at revision 4" });
+    expect(problemOf(refused)).to.include({ code: "PRECONDITION_FAILED", detail: "the key is at revision 4" });
     expect([refused.headers.etag, refused.headers["balsa-revision"]]).to.deep.equal(['"4"', "4"]);
     expect((await ask(node.port, "GET", "/key/a")).body.toString()).to.equal("new");
     const deleted = await write('"4","9"', "DELETE");
@@ -32,7 +32,7 @@ describe("http: If-Match on a write", () => {
     expect([gone.status, gone.headers.etag]).to.deep.equal([412, undefined]);
   });
 
-  it("never matches the tags of others and weak ones", async () => {
+  it("never matches foreign or weak tags", async () => {
     for (const tag of ['"abc"', 'W/"3"', '"0"', '"03"', '"3.0"', '""', '"99999999999999999999"', '"x", W/"3"']) {
       const reply = await write(tag);
       expect([tag, reply.status, reply.headers.etag]).to.deep.equal([tag, 412, '"3"']);
@@ -50,7 +50,7 @@ describe("http: If-Match on a write", () => {
     expect(problemOf(await write('"4", "5"', "PUT", "/key/a?lease=999")).code).to.equal("LEASE_NOT_FOUND");
   });
 
-  it("is applied once under an Idempotency-Key, however the list is answered", async () => {
+  it("is applied once under an Idempotency-Key, whether or not the list matches", async () => {
     const once = { "idempotency-key": "k" };
     const answers = [await write('"2", "3"', "PUT", "/key/a", once), await write('"2", "3"', "PUT", "/key/a", once)];
     expect(answers.map(({ status, headers }) => [status, headers.etag])).to.deep.equal([
@@ -69,7 +69,7 @@ describe("http: If-Match on a write", () => {
     ]);
   });
 
-  it("refuses more tags than one command compares", async () => {
+  it("rejects more tags than one command compares", async () => {
     const tags = Array.from({ length: 129 }, (_, at) => `"${at + 1}"`);
     expect(problemOf(await write(tags.join(", "))).code).to.equal("BAD_REQUEST");
     expect((await write(tags.slice(1).join(", "))).status).to.equal(204);

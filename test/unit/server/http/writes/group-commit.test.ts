@@ -24,8 +24,8 @@ function puts(stepper: Stepper, count: number): IngressInput[] {
   return Array.from({ length: count }, () => stepper.put());
 }
 
-describe("ingress: writes that gather", () => {
-  it("go at once when nothing is under way", () => {
+describe("ingress: writes under group commit", () => {
+  it("are proposed at once when nothing is in flight", () => {
     const stepper = new Stepper({ gathering: limits, pendingRequestsMax: 100, proposalsInFlightMax: 100 });
     stepper.lead();
     expect(proposed(stepper.turn(...puts(stepper, 5)))).to.deep.equal([[1, 2, 3, 4, 5]]);
@@ -45,13 +45,13 @@ describe("ingress: writes that gather", () => {
     expect(stepper.ingress.wakeAtMs).to.equal(0);
   });
 
-  it("go beside the proposal ahead of them when they are as large a part of all writers", () => {
+  it("are proposed alongside the earlier proposal when they are a large enough share of all writers", () => {
     const stepper = begun(4);
     expect(proposed(stepper.turn(...puts(stepper, 5)))).to.deep.equal([]);
     expect(proposed(stepper.turn(...puts(stepper, 1))), "six of ten").to.deep.equal([[5, 6, 7, 8, 9, 10]]);
   });
 
-  it("go without those who do not return in time", () => {
+  it("are proposed without writers that do not return in time", () => {
     const stepper = begun(3);
     stepper.turn(...puts(stepper, 2), store(applied(1, 3, 1, 2, 3)));
     expect(stepper.ingress.wakeAtMs, "three of five would do").to.equal(2);
@@ -59,7 +59,7 @@ describe("ingress: writes that gather", () => {
     expect(proposed(stepper.turn({ kind: "woken" }))).to.deep.equal([[4, 5]]);
   });
 
-  it("go without the answer ahead of them when that is long in coming", () => {
+  it("are proposed without the earlier proposal's result when that is slow", () => {
     const stepper = begun(3);
     stepper.turn(...puts(stepper, 2));
     stepper.nowMs = 9;
@@ -68,13 +68,13 @@ describe("ingress: writes that gather", () => {
     expect(proposed(stepper.turn({ kind: "woken" }))).to.deep.equal([[4, 5, 6]]);
   });
 
-  it("do not gather when the writers are few", () => {
+  it("are not grouped when there are few writers", () => {
     const stepper = begun(1);
     expect(proposed(stepper.turn(...puts(stepper, 2)))).to.deep.equal([[2, 3]]);
     expect(stepper.ingress.wakeAtMs).to.equal(0);
   });
 
-  it("do not gather when they are many, or large", () => {
+  it("are not held back when they are many or large", () => {
     const many = begun(3);
     expect(proposed(many.turn(...puts(many, 16)))).to.have.length(1);
     const large = new Gathering(limits);
@@ -86,7 +86,7 @@ describe("ingress: writes that gather", () => {
     expect(large.waitUntilMs(2, true, 0)).to.equal(0);
   });
 
-  it("are not kept by an answer of long ago", () => {
+  it("are not delayed by an old response", () => {
     const stepper = begun(4);
     stepper.turn(store(applied(1, 4, 1, 2, 3, 4)));
     stepper.nowMs = 1000;

@@ -35,7 +35,7 @@ describe("http: idempotency keys", () => {
     ["POST", "/lease", { body: '{"ttl":"30s"}' }],
   ];
   for (const [method, target, extra = {}] of writes) {
-    it(`executes ${method} ${target} once, and answers it the same again after other writes`, async () => {
+    it(`executes ${method} ${target} once, and replays its response after other writes`, async () => {
       const first = await ask(node.port, method, target, { ...extra, headers });
       expect(first.status).to.be.within(200, 204);
       const revision = node.view.revision();
@@ -60,14 +60,14 @@ describe("http: idempotency keys", () => {
     expect(problemOf(await ask(node.port, "DELETE", lease)).code).to.equal("LEASE_NOT_FOUND");
   });
 
-  it("remembers refusals, too: a condition that failed then fails now", async () => {
+  it("also replays errors: a condition that failed then fails now", async () => {
     const conditional = { headers: { ...headers, "if-none-match": "*" }, body: "2" };
     expect((await ask(node.port, "PUT", "/key/there", conditional)).status).to.equal(412);
     await ask(node.port, "DELETE", "/key/there");
     expect((await ask(node.port, "PUT", "/key/there", conditional)).status).to.equal(412);
   });
 
-  it("refuses the key with another request, and changes nothing", async () => {
+  it("rejects the key with another request, and changes nothing", async () => {
     const put = { headers, body: "1" };
     await ask(node.port, "PUT", "/key/a", put);
     const revision = node.view.revision();
@@ -88,7 +88,7 @@ describe("http: idempotency keys", () => {
     expect((await ask(node.port, "PUT", "/key/a?redirect=false", sameElsewhere)).status).to.equal(204);
   });
 
-  it("takes every visible character, 128 of them, and tells keys apart that differ in the last", async () => {
+  it("accepts 128 visible characters of any kind, and distinguishes keys that differ in the last", async () => {
     const visible = Array.from({ length: 94 }, (_, at) => String.fromCharCode(0x21 + at)).join("");
     const long = "k".repeat(127);
     const statuses: number[] = [];
@@ -101,7 +101,7 @@ describe("http: idempotency keys", () => {
     expect(node.view.revision()).to.equal(4);
   });
 
-  it("refuses new keys with 503 and Retry-After while no more can be remembered", async () => {
+  it("rejects new keys with 503 and Retry-After while no more can be remembered", async () => {
     node.view.limits = { ...machineLimits, sessionBytesMax: 1 };
     expect((await ask(node.port, "PUT", "/key/a", { headers, body: "1" })).status).to.equal(204);
     const reply = await ask(node.port, "PUT", "/key/b", { headers: { "idempotency-key": "k-2" }, body: "1" });
@@ -121,7 +121,7 @@ describe("http: idempotency keys", () => {
     expect(again.detail).to.match(/too large to be kept/);
   });
 
-  it("answers a write whose outcome was unknown with its first outcome when it is sent again", async () => {
+  it("returns the first outcome when a write of unknown outcome is retried", async () => {
     const held: Propose[] = [];
     node.onMessage = (message) => {
       if (message.kind !== "propose") return false;
@@ -146,7 +146,7 @@ describe("http: idempotency keys", () => {
       held.push(message);
       node.toIngress({ kind: "proposalAccepted", proposalId: message.proposalId, term: 1 });
       if (held.length === 2) {
-        // The snapshot holds what the first of the two did.
+        // The snapshot includes the first of the two writes.
         node.onMessage = () => false;
         const [first] = held;
         if (first !== undefined) node.applySilently(first);

@@ -20,7 +20,7 @@ import {
 const overtaken = (overtakenTerm: number): IngressInput =>
   store({ kind: "generationReady", generation: 2, path: "/2", overtakenTerm });
 
-/** A keyed write is under way in term 1, and a snapshot of that term overtakes it. */
+/** A keyed write is in flight in term 1, and a snapshot of that term overtakes it. */
 function doubtful(): Stepper {
   const stepper = new Stepper();
   stepper.lead();
@@ -41,7 +41,7 @@ describe("ingress: writes with an idempotency key", () => {
     expect([stepper.ingress.inFlight, stepper.ingress.pending]).to.deep.equal([0, 0]);
   });
 
-  it("answers once, also when both proposals of it are executed", () => {
+  it("responds once, even when both of its proposals are executed", () => {
     const stepper = doubtful();
     stepper.turn(overtaken(1));
     stepper.turn(accepted(2, 1));
@@ -49,20 +49,20 @@ describe("ingress: writes with an idempotency key", () => {
     expect(stepper.ingress.inFlight).to.equal(0);
   });
 
-  it("takes it back once when the snapshot comes before the word that it was accepted", () => {
+  it("requeues it once when the snapshot arrives before its acceptance", () => {
     const stepper = new Stepper();
     stepper.lead();
     stepper.turn(stepper.put(1000, 1, "k"));
     expect(proposals(stepper.turn(overtaken(1))).map(sequencesOf)).to.deep.equal([[1]]);
     stepper.turn(store(applied(2, 5)));
-    // The first proposal was of term 1, which is over: it holds nothing that is still waited for.
+    // The first proposal belongs to term 1, which has ended. It holds no pending write.
     expect(proposals(stepper.turn(accepted(1, 1)))).to.deep.equal([]);
     stepper.turn(accepted(2, 2));
     expect(answersOf(stepper.turn(store(applied(2, 6, 1))))).to.deep.equal(["1 applied"]);
     expect([stepper.ingress.inFlight, stepper.ingress.pending]).to.deep.equal([0, 0]);
   });
 
-  it("never says that one in doubt was not applied: not without a leader, not when refused, not when stopping", () => {
+  it("never reports not-applied for a write in doubt: without a leader, on rejection, or at shutdown", () => {
     const leaderless = doubtful();
     leaderless.turn(overtaken(1), raft(leadership(1, null)));
     expect(answersOf(leaderless.tickAt(1000))).to.deep.equal(["1 TIMEOUT"]);
@@ -76,7 +76,7 @@ describe("ingress: writes with an idempotency key", () => {
     stopping.turn(overtaken(1), raft(leadership(1, null)), { kind: "stop", deadlineMs: 10 });
     expect(answersOf(stopping.tickAt(10))).to.deep.equal(["1 TIMEOUT"]);
 
-    // The second proposal was refused by the state itself. The first may have been executed, and forgotten since.
+    // The second proposal was rejected by the state itself. The first may have been executed, and forgotten since.
     for (const kind of [
       "sessionForgotten",
       "sessionsFull",
@@ -113,7 +113,7 @@ describe("ingress: keep-alives", () => {
   const ask = (stepper: Stepper, leaseId: number, timeoutMs = 1000): IngressInput =>
     stepper.ask({ kind: "keepAlive", leaseId, redirect: false }, timeoutMs);
 
-  it("puts all of a turn into one command, each lease once, and tells each request of its own", () => {
+  it("combines all of a step into one command, each lease once, and gives each request its own result", () => {
     const stepper = new Stepper();
     stepper.lead();
     const effects = stepper.turn(ask(stepper, 7), ask(stepper, 9), ask(stepper, 7));
@@ -138,14 +138,14 @@ describe("ingress: keep-alives", () => {
     expect([stepper.ingress.inFlight, stepper.ingress.pending]).to.deep.equal([0, 0]);
   });
 
-  it("begins another command above the bound of one", () => {
+  it("starts another command beyond the limit of one", () => {
     const stepper = new Stepper({ pendingRequestsMax: 2000, pendingBytesMax: 100_000, slabBytesMax: 100_000 });
     stepper.lead();
     const effects = stepper.turn(...Array.from({ length: 1001 }, (_, at) => ask(stepper, at + 1)));
     expect(proposals(effects).map(({ ends }) => ends.length)).to.deep.equal([2]);
   });
 
-  it("tells each when its own time is over, and forgets those that are gone", () => {
+  it("times out each at its own deadline, and drops cancelled ones", () => {
     const stepper = new Stepper();
     stepper.lead();
     stepper.turn(ask(stepper, 7, 100), ask(stepper, 8, 1000), ask(stepper, 9, 1000));
@@ -155,7 +155,7 @@ describe("ingress: keep-alives", () => {
     expect(stepper.ingress.pending).to.equal(0);
   });
 
-  it("answers one that comes after its time, in the same turn as a tick", () => {
+  it("responds to one that arrives after its deadline, in the same step as a tick", () => {
     const stepper = new Stepper();
     stepper.lead();
     const late = ask(stepper, 7, 100);
@@ -164,14 +164,14 @@ describe("ingress: keep-alives", () => {
     expect(stepper.ingress.pending).to.equal(0);
   });
 
-  it("refuses all of a command that nobody took in time", () => {
+  it("rejects all requests of a command that no leader accepted in time", () => {
     const stepper = new Stepper();
     stepper.lead(1, null);
     stepper.turn(ask(stepper, 7), ask(stepper, 8));
     expect(answersOf(stepper.tickAt(1000))).to.deep.equal(["1 NO_LEADER", "2 NO_LEADER"]);
   });
 
-  it("refuses at once what finds no room", () => {
+  it("rejects at once when there is no capacity", () => {
     const stepper = new Stepper({ pendingBytesMax: 1 });
     stepper.lead();
     expect(answersOf(stepper.turn(ask(stepper, 7)))).to.deep.equal(["1 OVERLOADED"]);

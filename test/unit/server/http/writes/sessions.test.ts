@@ -41,7 +41,7 @@ describe("http: write sessions", () => {
     ["POST", "/lease", { body: '{"ttl":"30s"}' }],
   ];
   for (const [method, target, extra = {}] of writes) {
-    it(`executes ${method} ${target} once, and answers it the same again after other writes`, async () => {
+    it(`executes ${method} ${target} once, and replays its response after other writes`, async () => {
       await ask(node.port, "PUT", "/key/a", { body: "0" });
       const write = named(`${id}; number=1; awaited=1`, extra);
       const first = await ask(node.port, method, target, write);
@@ -53,7 +53,7 @@ describe("http: write sessions", () => {
     });
   }
 
-  it("refuses a number that is not awaited any more, and says that an earlier request may have been executed", async () => {
+  it("rejects a number that is not awaited any more, and says that an earlier request may have been executed", async () => {
     await ask(node.port, "PUT", "/key/a", named(`${id}; number=3; awaited=3`, { body: "1" }));
     const late = await ask(node.port, "PUT", "/key/a", named(`${id}; number=2; awaited=1`, { body: "1" }));
     expect(problemOf(late)).to.include({ code: "SESSION_EXPIRED", status: 410, outcome: "unknown" });
@@ -67,7 +67,7 @@ describe("http: write sessions", () => {
     expect(node.view.revision()).to.equal(1);
   });
 
-  it("says of a write at one of several revisions that it was made, however much its session holds", async () => {
+  it("reports success for a write conditional on one of several revisions, however much its session holds", async () => {
     node.view.limits = { ...machineLimits, windowBytesMax: 1 };
     await ask(node.port, "PUT", "/key/a", { body: "0" });
     const put = named(`${id}; number=1; awaited=1`, { headers: { "if-match": '"1", "7"' }, body: "1" });
@@ -79,14 +79,14 @@ describe("http: write sessions", () => {
     expect(second.headers["balsa-lease"]).to.equal(first.headers["balsa-lease"]);
   });
 
-  it("refuses a number that was sent with another request", async () => {
+  it("rejects a number that was sent with another request", async () => {
     await ask(node.port, "PUT", "/key/a", named(`${id};number=1;awaited=1`, { body: "1" }));
     const other = await ask(node.port, "PUT", "/key/a", named(`${id};number=1;awaited=1`, { body: "2" }));
     expect(problemOf(other)).to.include({ code: "IDEMPOTENCY_MISMATCH", status: 422, outcome: "not-applied" });
     expect(problemOf(other).detail).to.contain("this number of the session");
   });
 
-  it("refuses what is no place in a session, and changes nothing", async () => {
+  it("rejects an invalid session position, and changes nothing", async () => {
     const wrong = [
       "",
       id,
@@ -113,7 +113,7 @@ describe("http: write sessions", () => {
     expect(node.view.revision()).to.equal(0);
   });
 
-  it("gives a session again to who asks for it again under an Idempotency-Key", async () => {
+  it("returns the same session to a retry under an Idempotency-Key", async () => {
     const keyed = named("new", { headers: { "idempotency-key": "open" } });
     const [one, other] = [
       await ask(node.port, "POST", "/session", keyed),
@@ -123,20 +123,20 @@ describe("http: write sessions", () => {
     expect(String(one.body)).not.to.contain(id);
   });
 
-  it("refuses new sessions with 503 and Retry-After while there is no room", async () => {
+  it("rejects new sessions with 503 and Retry-After at capacity", async () => {
     node.view.limits = { ...machineLimits, writeSessionsBytesMax: 1 };
     const reply = await ask(node.port, "POST", "/session", named("new"));
     expect(problemOf(reply)).to.include({ code: "OVERLOADED", status: 503, outcome: "not-applied" });
     expect(reply.headers["retry-after"]).to.equal("1");
   });
 
-  it("is allowed to pages of an origin that is allowed", async () => {
+  it("is available to pages of an allowed origin", async () => {
     const headers = { origin: "https://app.example", "access-control-request-method": "PUT" };
     const { headers: allowed } = await ask(node.port, "OPTIONS", "/key/a", { headers });
     expect(allowed["access-control-allow-headers"]).to.contain("Balsa-Session");
   });
 
-  it("begins no session, and puts nothing into the log, while members cannot read that", async () => {
+  it("opens no session, and logs no entry, until all members support sessions", async () => {
     node.configuration = { ...node.configuration, level: 2 };
     node.tellLeadership();
     const asked = node.asked.length;
@@ -145,7 +145,7 @@ describe("http: write sessions", () => {
       status: 404,
     });
     const write = await ask(node.port, "PUT", "/key/a", named(`${id}; number=1; awaited=1`, { body: "1" }));
-    // The session is there, as far as this node can know: another one may take the write.
+    // As far as this node knows, the session may exist: another node may accept the write.
     expect(problemOf(write)).to.include({ code: "TOO_STALE", status: 503 });
     expect(node.asked).to.have.length(asked);
   });

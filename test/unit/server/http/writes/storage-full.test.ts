@@ -14,7 +14,7 @@ function txn(success: readonly TransactionOperation[], failure: readonly Transac
 }
 
 describe("nearly full disks", () => {
-  it("refuse what may add data, and nothing that frees space, keeps a lease or creates a token", () => {
+  it("reject what may add data, and nothing that frees space, keeps a lease or creates a token", () => {
     const adding: Operation[] = [
       { kind: "put", key, value: key, leaseId: 0, condition: none },
       { kind: "putAll", pairs: [{ key, value: key }] },
@@ -37,7 +37,7 @@ describe("nearly full disks", () => {
     expect(other.map(addsData)).to.deep.equal(other.map(() => false));
   });
 
-  it("refuse it before it is proposed, naming the members", () => {
+  it("reject it before it is proposed, naming the members", () => {
     const stepper = new Stepper();
     stepper.lead();
     const short = [{ id: "n2", room: "scarce" }] as const;
@@ -48,7 +48,7 @@ describe("nearly full disks", () => {
     ]);
   });
 
-  it("are one alarm, which says whether data is refused and who has fallen behind", () => {
+  it("raise one alarm, which says whether data is rejected and which members have fallen behind", () => {
     const short = [
       { id: "n2", room: "scarce" },
       { id: "n3", room: "none" },
@@ -56,7 +56,7 @@ describe("nearly full disks", () => {
     const [alarm, ...more] = spaceAlarms({ kind: "spaceChanged", refusing: true, short });
     expect(more).to.deep.equal([]);
     expect(alarm).to.deep.include({ kind: "storage-full", nodes: ["n2", "n3"], refusing: true });
-    expect(alarm).to.have.property("detail").that.contains("without room for more entries: n3");
+    expect(alarm).to.have.property("detail").that.contains("without space for more entries: n3");
     expect(spaceAlarms({ kind: "spaceChanged", refusing: false, short: [] })).to.deep.equal([]);
   });
 });

@@ -67,7 +67,7 @@ describe("http: transactions", () => {
     expect(proposals()).to.equal(2);
   });
 
-  it("takes bytes that are not UTF-8 wherever it takes a key, a value or a bound, and answers them so", async () => {
+  it("accepts and returns non-UTF-8 bytes in every key, value and bound", async () => {
     // ff 00, ff and fe.
     const [key, prefix, value] = ["/wA=", "/w==", "/g=="];
     const item = { keyBase64: key, valueBase64: value, createRevision: 3, modRevision: 3, version: 1, lease: null };
@@ -91,7 +91,7 @@ describe("http: transactions", () => {
     expect(await txn({ then })).to.deep.equal({ succeeded: true, revision: 3, results });
   });
 
-  it("finds no value of a key that is not there, whatever it is compared with", async () => {
+  it("finds no value for a missing key in any comparison", async () => {
     for (const op of ["=", "!=", "<", ">"]) {
       const compare = { key: "none", target: "value", op, operand: "" };
       expect((await txn({ if: [compare], then: [] }))["succeeded"]).to.equal(false);
@@ -101,7 +101,7 @@ describe("http: transactions", () => {
     expect(proposals()).to.equal(0);
   });
 
-  it("attaches what it puts to leases, new ones and known ones", async () => {
+  it("attaches its puts to new and existing leases", async () => {
     const lease = JSON.parse(String((await ask(node.port, "POST", "/lease", { body: '{"ttl":"30s"}' })).body)).id;
     const then = [{ put: { key: "x", value: "", lease } }, { put: { key: "y", value: "", ttl: "1m" } }];
     const { results } = await txn({ then });
@@ -113,7 +113,7 @@ describe("http: transactions", () => {
     expect(shown).to.deep.include({ ttlMs: 60_000, keys: ["y"] });
   });
 
-  it("writes no log entry for what only reads, at every level", async () => {
+  it("writes no log entry for a read-only transaction, at every read level", async () => {
     const body = {
       if: [{ key: "a", target: "value", op: "=", operand: "1" }],
       then: [{ get: { key: "b" } }, { txn: { then: [{ range: { start: "a", end: "c", limit: 1 } }] } }],
@@ -131,14 +131,14 @@ describe("http: transactions", () => {
     expect(problemOf(await ask(node.port, "POST", "/txn", stale)).code).to.equal("TOO_STALE");
   });
 
-  it("changes nothing when the answer would be too large, or one branch is refused", async () => {
+  it("changes nothing when the response would be too large, or one branch is rejected", async () => {
     const value = "v".repeat(1024 * 1024);
     for (let at = 0; at < 17; at++) await ask(node.port, "PUT", `/key/large${at}`, { body: value });
     const range = { range: { prefix: "large" } };
     for (const then of [[range], [{ put: { key: "c", value: "" } }, range]]) {
       const reply = await ask(node.port, "POST", "/txn", { body: JSON.stringify({ then }) });
       expect(problemOf(reply)).to.include({ code: "BAD_REQUEST", outcome: "not-applied" });
-      expect(problemOf(reply).detail).to.match(/answer would be larger than/);
+      expect(problemOf(reply).detail).to.match(/response would be larger than/);
     }
     expect(node.view.revision()).to.equal(19);
   });

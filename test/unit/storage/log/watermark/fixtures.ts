@@ -1,6 +1,6 @@
 /**
  * @module
- * A slot file in memory that remembers what is synced, so that a power cut can be tried.
+ * An in-memory slot file that tracks what is synced, so that tests can simulate a power cut.
  */
 
 import type { NodeIdentity } from "../../../../../src/storage/directory/data-directory.ts";
@@ -11,13 +11,13 @@ export const identity: NodeIdentity = { nodeId: "n1", clusterId: "c1", incarnati
 export class MemorySlotFile implements SlotFile {
   readonly place: string = "memory/watermark";
   bytes: Buffer | null = null;
-  /** What is on disk whatever happens; writes after it may or may not be. */
+  /** The durable contents. Later writes may or may not survive. */
   synced: Buffer | null = null;
   /** Positions written since the last sync began or ended. */
   readonly unsynced: Set<number> = new Set<number>();
   syncs = 0;
   closes = 0;
-  /** Syncs wait here until `finishSync` while it is set. */
+  /** While this is set, syncs wait for `finishSync`. */
   holdsSyncs = false;
   #held: ((error: Error | null) => void)[] = [];
 

@@ -18,13 +18,13 @@ const slot: Slot = {
 };
 
 describe("a slot of the watermark", () => {
-  it("gives back what it says, also with the rest of its page behind it", () => {
+  it("survives a round trip, also with the rest of its page after it", () => {
     const bytes = encodeSlot(slot);
     expect(decodeSlot(bytes)).to.deep.equal(slot);
     expect(decodeSlot(Buffer.concat([bytes, Buffer.alloc(slotBytes - bytes.byteLength, 0xff)]))).to.deep.equal(slot);
   });
 
-  it("is nothing when it is cut off anywhere, or any bit of it is wrong", () => {
+  it("is invalid if it is truncated anywhere, or any bit is wrong", () => {
     const bytes = encodeSlot(slot);
     for (let length = 0; length < bytes.byteLength; length += 1)
       expect(decodeSlot(bytes.subarray(0, length)), `${length} bytes`).to.equal(null);
@@ -36,7 +36,7 @@ describe("a slot of the watermark", () => {
     expect(decodeSlot(Buffer.alloc(slotBytes))).to.equal(null);
   });
 
-  it("is nothing when it is of another version, though its checksum is right", () => {
+  it("is invalid if it has another version, even with a correct checksum", () => {
     const bytes = encodeSlot(slot);
     bytes[3] = 2;
     bytes.fill(0, 14, 30);
@@ -45,7 +45,7 @@ describe("a slot of the watermark", () => {
   });
 });
 
-describe("what a log lacks of its mark", () => {
+describe("comparing a log with its watermark", () => {
   /** Starts after 5 of term 2; holds 6 and 7 of term 2, 8 to 10 of term 3. */
   const contents: LogContents = {
     snapshot: null,
@@ -62,7 +62,7 @@ describe("what a log lacks of its mark", () => {
   const lossOf = (index: number, term: number, currentTerm = 4, votedFor: string | null = "n1"): string | null =>
     findLoss({ last: { index, term }, hardState: { currentTerm, votedFor } }, contents);
 
-  it("is nothing where it holds the entry with that term, and where a snapshot stands for it", () => {
+  it("finds no loss if the log holds the entry with that term, or a snapshot covers it", () => {
     for (const [index, term] of [
       [10, 3],
       [8, 3],
@@ -74,14 +74,14 @@ describe("what a log lacks of its mark", () => {
     expect(lossOf(4, 9), "below its start nothing is known").to.equal(null);
   });
 
-  it("is an entry that is gone, or of another term, also where the log starts", () => {
+  it("finds an entry that is missing or has another term, also at the start of the log", () => {
     expect(lossOf(11, 3)).to.equal("it ends at 10, entry 11 was durable");
     expect(lossOf(8, 2)).to.equal("its entry 8 is of term 3, one of term 2 was durable");
     expect(lossOf(7, 3)).to.equal("its entry 7 is of term 2, one of term 3 was durable");
     expect(lossOf(5, 1)).to.equal("its entry 5 is of term 2, one of term 1 was durable");
   });
 
-  it("is a term or a vote of the present term, and no vote of a term that is over", () => {
+  it("finds a lost term or a lost vote of the current term, but ignores the vote of an earlier term", () => {
     expect(lossOf(10, 3, 5)).to.equal("it knows term 4, 5 was durable");
     expect(lossOf(10, 3, 4, "n2")).to.equal("its vote of term 4 is n1, one for n2 was durable");
     expect(lossOf(10, 3, 4, null)).to.equal(null);

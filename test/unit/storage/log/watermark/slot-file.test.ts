@@ -10,7 +10,7 @@ import { rejection } from "../fixtures.ts";
 
 const openFiles = "/proc/self/fd";
 
-/** How often this process has the file open. */
+/** The number of descriptors that this process has open on the file. */
 function descriptorsOf(path: string): number {
   const targets = readdirSync(openFiles).map((name) => {
     try {
@@ -22,7 +22,7 @@ function descriptorsOf(path: string): number {
   return targets.filter((target) => target === path).length;
 }
 
-describe("the file of the watermark", () => {
+describe("the watermark file", () => {
   let directory: string;
   let path: string;
   let file: DiskSlotFile;
@@ -38,7 +38,7 @@ describe("the file of the watermark", () => {
     await rm(directory, { recursive: true, force: true });
   });
 
-  it("is nothing at first, and then holds what is written into it", async () => {
+  it("is absent at first, and then holds what is written to it", async () => {
     expect(await file.read()).to.equal(null);
     await file.create(Buffer.from("0123456789"));
     file.write(Buffer.from("ab"), 3);
@@ -47,7 +47,7 @@ describe("the file of the watermark", () => {
     expect((await readdir(directory)).sort()).to.deep.equal(["begun", "watermark"]);
   });
 
-  it("is a loss once there has been one, whoever asks and however often", async () => {
+  it("is reported as lost on every read if it is missing after it once existed", async () => {
     await file.create(Buffer.from("x"));
     await rm(path);
     for (const asked of [file, new DiskSlotFile(path)]) {
@@ -57,7 +57,7 @@ describe("the file of the watermark", () => {
     }
   });
 
-  it("is a loss, too, when a crash came before it was recorded that it had begun", async () => {
+  it("is also reported as lost if a crash came before its creation was recorded", async () => {
     await file.create(Buffer.from("x"));
     await rm(join(directory, "begun"));
     expect((await file.read())?.toString()).to.equal("x");
@@ -76,7 +76,7 @@ describe("the file of the watermark", () => {
     expect((await rejection(() => file.sync())).message).to.equal(`${path} cannot be synced: ENOENT`);
   });
 
-  it("is opened once however often it is written to, and not at all once it is closed", async function () {
+  it("is opened once for any number of writes, and never after it is closed", async function () {
     if (!existsSync(openFiles)) this.skip();
     await file.create(Buffer.from("0123456789"));
     for (let position = 0; position < 5; position += 1) file.write(Buffer.from("x"), position);

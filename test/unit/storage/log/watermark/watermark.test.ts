@@ -29,7 +29,7 @@ function watermarkOver(file: MemorySlotFile): Watermark {
 }
 
 describe("the watermark", () => {
-  it("is missing at first, and then says what was written last", async () => {
+  it("is missing at first, and then returns what was written last", async () => {
     const file = new MemorySlotFile();
     const first = watermarkOver(file);
     expect(await first.open()).to.equal(null);
@@ -39,7 +39,7 @@ describe("the watermark", () => {
     await first.close();
   });
 
-  it("keeps one slot synced at every moment, also while a sync is under way", async () => {
+  it("keeps one slot synced at all times, also while a sync is in flight", async () => {
     const file = new MemorySlotFile();
     const watermark = watermarkOver(file);
     await watermark.create(mark(0, 0));
@@ -110,7 +110,7 @@ describe("the watermark", () => {
     expect(file.syncs).to.equal(1);
   });
 
-  it("goes on from what it found, and leaves that alone until something newer is synced", async () => {
+  it("continues from the slot that it found, and preserves it until a newer one is synced", async () => {
     const file = new MemorySlotFile();
     const first = watermarkOver(file);
     await first.create(mark(0, 0));
@@ -154,7 +154,7 @@ describe("the watermark", () => {
           timers.delete(run);
           run();
         }
-        // It is due again when the sync under way ends, which does not cover it.
+        // Another sync is due when the one in flight ends, because that one does not cover this write.
         watermark.write(mark(2));
       }
       const closed = watermark.close().then(
@@ -171,7 +171,7 @@ describe("the watermark", () => {
     }
   });
 
-  it("needs no sync after it was made", async () => {
+  it("needs no sync after it was created", async () => {
     const file = new MemorySlotFile();
     const watermark = watermarkOver(file);
     await watermark.create(mark(0, 0));
@@ -223,7 +223,7 @@ describe("the watermark", () => {
     await rejection(() => watermark.close());
   });
 
-  it("tells when a sync in the background fails", async () => {
+  it("reports a failed background sync", async () => {
     const file = new MemorySlotFile();
     file.sync = () => Promise.reject(new StorageError("EIO"));
     const failure = await new Promise<unknown>((resolve) => {
@@ -238,7 +238,7 @@ describe("the watermark", () => {
     expect(failure).to.be.instanceOf(StorageError);
   });
 
-  it("refuses to open when no slot is whole, and takes the newest whole one otherwise", async () => {
+  it("fails to open if no slot is intact, and otherwise uses the newest intact one", async () => {
     const file = new MemorySlotFile();
     const watermark = watermarkOver(file);
     await watermark.create(mark(3));
@@ -248,11 +248,11 @@ describe("the watermark", () => {
     file.bytes?.writeUInt8(0xff, 35);
     const error = await rejection(() => watermarkOver(file).open());
     expect(error).to.be.instanceOf(StorageError);
-    expect(error.message).to.equal("memory/watermark does not verify: none of its slots is whole");
+    expect(error.message).to.equal("memory/watermark does not verify: none of its slots is intact");
     await watermark.close();
   });
 
-  it("refuses that of another node, cluster or directory", async () => {
+  it("rejects the watermark of another node, cluster or directory", async () => {
     const file = new MemorySlotFile();
     await watermarkOver(file).create(mark(3));
     for (const field of ["nodeId", "clusterId", "incarnation"] as const) {
@@ -267,7 +267,7 @@ describe("the watermark", () => {
     }
   });
 
-  it("does the same on a disk", async () => {
+  it("behaves the same on a real disk", async () => {
     const directory = await mkdtemp(join(tmpdir(), "balsa-watermark-"));
     const path = join(directory, "watermark");
     const options = { identity, syncIntervalMs, onFailure: () => {}, startTimer: startProcessTimer };
